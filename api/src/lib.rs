@@ -9,6 +9,7 @@ pub mod audit;
 pub mod auth;
 pub mod certificates;
 mod cluster_error;
+pub mod consoles;
 pub mod controllers;
 pub mod delivery;
 pub mod journal;
@@ -43,6 +44,8 @@ pub struct App {
     pub(crate) oidc: oidc::Memory,
     /// The readings of controllers that this node is taking.
     pub controllers: controllers::Controllers,
+    /// The serial consoles of machines.
+    pub consoles: Arc<consoles::Consoles>,
     /// The services beside the API.
     pub(crate) node: Box<dyn node::Node>,
     /// Cancelled when the server stops: ends streams that would never end by themselves.
@@ -61,6 +64,7 @@ impl App {
     /// the node stops.
     pub fn new(cluster: Cluster, node: impl node::Node, stopping: CancellationToken) -> Shared {
         Arc::new(Self {
+            consoles: consoles::Consoles::new(cluster.clone()),
             cluster,
             auth: auth::Memory::default(),
             gathered: audit::Gathered::default(),
@@ -82,6 +86,7 @@ impl App {
                 audit::run(&self),
                 auth::run(&self),
                 oidc::run(&self),
+                self.consoles.run(),
             )
         };
         self.stopping.run_until_cancelled(endless).await;

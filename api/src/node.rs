@@ -55,6 +55,11 @@ pub enum Question {
         /// Only the agent of this machine.
         machine: Option<uuid::Uuid>,
     },
+    /// Asks the leader about serial consoles. Since 0.6.0.
+    Console {
+        /// What [`crate::consoles::Consoles::answer`] takes.
+        request: Value,
+    },
     /// Tells the node to fail now, if the others can go on without it.
     Fail {
         /// How.

@@ -514,7 +514,13 @@ fn alert(state: &State, alert: &Alert) -> Value {
         AlertKind::JobPaused { job, machine, why } => {
             json!({"node": node, "job": job, "machine": machine_name(state, *machine), "uuid": machine, "why": why})
         }
-        AlertKind::ClaimExpiring { machine, holder, pool, user, at } => {
+        AlertKind::ClaimExpiring {
+            machine,
+            holder,
+            pool,
+            user,
+            at,
+        } => {
             json!({"node": node, "machine": machine_name(state, *machine), "uuid": machine,
                 "holder": holder, "pool": pool, "user": user, "expires_at": time(*at)})
         }

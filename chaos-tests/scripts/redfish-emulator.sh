@@ -6,7 +6,7 @@ set -euo pipefail
 . "$(dirname "${BASH_SOURCE[0]}")/../../deploy/media/assemble.sh"
 
 begin "${1:-$cache/sushy}"
-echo "sushy: downloading sushy-tools with pip"
+echo "sushy: downloading sushy-tools and AsyncSSH with pip"
 python3 -m venv --clear "$dir/python"
-"$dir/python/bin/pip" install --quiet --disable-pip-version-check 'sushy-tools==2.2.*'
+"$dir/python/bin/pip" install --quiet --disable-pip-version-check 'sushy-tools==2.2.*' 'asyncssh==2.*'
 finish

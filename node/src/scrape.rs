@@ -252,7 +252,10 @@ fn of_machines(text: &mut String, state: &State) {
             .iter()
             .map(|(cause, count)| ([("cause", cause.as_str())], *count)),
     );
-    let in_doubt = state.powers().filter(|power| power.has_flash_in_doubt()).count();
+    let in_doubt = state
+        .powers()
+        .filter(|power| power.has_flash_in_doubt())
+        .count();
     family(text, FLASHES_IN_DOUBT, [([].as_slice(), in_doubt as u64)]);
     let waiting = state.all_discovered().filter(|it| !it.ignored).count();
     family(text, DISCOVERED, [([].as_slice(), waiting as u64)]);
@@ -261,15 +264,26 @@ fn of_machines(text: &mut String, state: &State) {
 
 fn of_hardware(text: &mut String, state: &State) {
     let levels = [HealthLevel::Ok, HealthLevel::Warning, HealthLevel::Critical].map(|level| {
-        let machines = state.all_hardware_health().filter(|health| health.level() == Some(level));
+        let machines = state
+            .all_hardware_health()
+            .filter(|health| health.level() == Some(level));
         (level.to_string(), machines.count() as u64)
     });
-    let series = levels.iter().map(|(level, count)| ([("status", level.as_str())], *count));
+    let series = levels
+        .iter()
+        .map(|(level, count)| ([("status", level.as_str())], *count));
     family(text, HARDWARE_HEALTH, series);
     let mut series = Vec::new();
     for ((model, component), versions) in state.firmware_counts() {
         for (version, count) in versions {
-            series.push(([("model", model), ("component", component), ("version", version)], count));
+            series.push((
+                [
+                    ("model", model),
+                    ("component", component),
+                    ("version", version),
+                ],
+                count,
+            ));
         }
     }
     fullest(&mut series, |(_, count)| *count);

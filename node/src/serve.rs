@@ -212,8 +212,8 @@ async fn run(data_dir: &Path, options: &ServeOptions, log: &Log) -> Result<(), E
             options: options.clone(),
         },
     };
-    cluster.answer_with(node_api.answerer());
-    let app = App::new(cluster.clone(), node_api, stopping.clone());
+    let app = App::new(cluster.clone(), node_api.clone(), stopping.clone());
+    cluster.answer_with(node_api.answerer(app.consoles.clone()));
     recorder.audit_by(&app);
     let tree = Tree::new(
         cluster.clone(),

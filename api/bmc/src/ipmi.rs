@@ -4,6 +4,8 @@ mod events;
 mod hardware;
 mod packet;
 mod session;
+pub mod sol;
+mod sol_stream;
 #[cfg(test)]
 mod tests;
 
@@ -173,7 +175,10 @@ impl Controller for Ipmi {
             PowerStep::Reset => 3,
             PowerStep::Shutdown => 5,
             PowerStep::Configure | PowerStep::Flash => {
-                return Err(Unsent::Refused(problem(BmcCause::Answer, "this needs Redfish")));
+                return Err(Unsent::Refused(problem(
+                    BmcCause::Answer,
+                    "this needs Redfish",
+                )));
             }
         };
         self.change(CHASSIS_CONTROL, &[control], permit).await

@@ -3,8 +3,8 @@
 //! This crate knows no cluster. [`order::carry_out`] does one order, and asks a [`order::Fence`] before each step that it
 //! sends. A [`Session`] is the [`order::Controller`] of a real machine.
 
-pub mod hardware;
 mod changes;
+pub mod hardware;
 mod ipmi;
 pub mod order;
 mod redfish;
@@ -16,6 +16,7 @@ use muster_model::{
     Bmc, BmcCause, BmcHost, BmcIdentity, BmcProblem, BmcProtocol, Mac, Power, PowerStep, Sha256,
 };
 
+pub use ipmi::sol::Sol;
 use order::{Controller, Fence, Firmware, NotSet, Permit, Status, Unsent};
 
 /// How long the lookup of a name, and a connection, may take.
@@ -89,6 +90,16 @@ impl Target {
                 needs_session: false,
             },
         })
+    }
+
+    /// The host name or IP address of the BMC.
+    pub fn host(&self) -> &str {
+        &self.host
+    }
+
+    /// The user and the password.
+    pub fn credentials(&self) -> (&str, &str) {
+        (&self.user, &self.password)
     }
 
     /// Adds what the cluster has recorded of the controller.

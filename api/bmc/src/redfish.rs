@@ -2,16 +2,16 @@
 
 mod bios;
 mod boot;
-mod media;
-mod update;
-mod writes;
 mod client;
 mod events;
 mod hardware;
 mod link;
 mod locator;
 mod macs;
+mod media;
 mod quirks;
+mod update;
+mod writes;
 
 use std::time::Duration;
 

@@ -59,6 +59,9 @@ impl Draft {
         let mut stored = record.object.clone().without_secrets(|_| false).fields();
         stored.retain(|name, _| names.contains(&name.as_str()));
         let revision = (!stored.is_empty()).then_some(record.revision);
+        if let Some((sent, ssh)) = bmc_and_stored_ssh(&mut self.fields, &stored) {
+            sent.entry("ssh").or_insert(ssh);
+        }
         for (name, value) in stored {
             self.fields.entry(name).or_insert(value);
         }
@@ -127,7 +130,12 @@ fn newer_fields(kind: ObjectKind) -> &'static [&'static str] {
             "boot_file",
             "classes",
         ],
-        ObjectKind::Settings => &["dhcp", "dns_forwarders", "protect_in_use"],
+        ObjectKind::Settings => &[
+            "dhcp",
+            "dns_forwarders",
+            "protect_in_use",
+            "record_consoles",
+        ],
         ObjectKind::Bootenv => &["named_initrds", "final_file"],
         ObjectKind::Param => &["purpose"],
         ObjectKind::Task => &["locks_profile"],
@@ -142,6 +150,9 @@ pub fn keep_nothing(
     stored: &Map<String, Value>,
     fields: &mut Map<String, Value>,
 ) {
+    if let Some((sent, _)) = bmc_and_stored_ssh(fields, stored) {
+        sent.entry("ssh").or_insert(Value::Null);
+    }
     for name in newer_fields(kind) {
         let empty = match stored.get(*name) {
             None => continue,
@@ -153,6 +164,15 @@ pub fn keep_nothing(
         };
         fields.entry(*name).or_insert(empty);
     }
+}
+
+/// The `bmc` that was sent and the stored `bmc.ssh`, which programs of 0.5.0 cannot know.
+fn bmc_and_stored_ssh<'a>(
+    sent: &'a mut Map<String, Value>,
+    stored: &Map<String, Value>,
+) -> Option<(&'a mut Map<String, Value>, Value)> {
+    let ssh = stored.get("bmc")?.get("ssh")?.clone();
+    Some((sent.get_mut("bmc")?.as_object_mut()?, ssh))
 }
 
 /// Moves params out of what was sent if they are hidden there and stored encrypted in the object. Returns

@@ -127,6 +127,8 @@ fn of_route(method: &Method, route: &[&str]) -> Option<(&'static str, &'static s
         ("POST", ["cluster", "resume"]) => ("resumed", "cluster"),
         ("POST" | "PUT", ["machines", _, "lock"]) => ("created", "lock"),
         ("DELETE", ["machines", _, "lock"]) => ("deleted", "lock"),
+        ("GET", ["machines", _, "console"]) => ("read", "console"),
+        ("POST", ["machines", _, "console"]) => ("typed", "console"),
         ("GET", ["machines", _, "secrets"]) => ("read", "secret"),
         ("POST", ["users", _, "tokens"]) => ("created", "token"),
         ("DELETE", ["users", _, "tokens"] | ["tokens", ..]) => ("revoked", "token"),

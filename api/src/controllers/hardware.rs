@@ -8,7 +8,9 @@ use muster_bmc::order::Controller as _;
 use muster_raft::Cluster;
 use muster_storage::State;
 use muster_storage::command::PowerCommand;
-use muster_storage::model::{BiosSettings, Bmc, BmcCause, BmcProblem, FirmwareInventory, HealthReading, Machine};
+use muster_storage::model::{
+    BiosSettings, Bmc, BmcCause, BmcProblem, FirmwareInventory, HealthReading, Machine,
+};
 use muster_storage::state::PAUSED;
 use tokio::sync::OwnedMutexGuard;
 use tokio::time::{Instant, timeout_at};

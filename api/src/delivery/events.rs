@@ -20,7 +20,14 @@ const OF_MACHINES: &[&str] = &["created", "updated", "deleted", "in_use"];
 const OTHERS: &[(&str, &[&str])] = &[
     (
         "install",
-        &["ordered", "started", "installed", "failed", "cancelled", "unconfirmed"],
+        &[
+            "ordered",
+            "started",
+            "installed",
+            "failed",
+            "cancelled",
+            "unconfirmed",
+        ],
     ),
     ("lock", &["created", "deleted"]),
     (
@@ -39,7 +46,14 @@ const OTHERS: &[(&str, &[&str])] = &[
     ),
     (
         "power",
-        &["ordered", "done", "failed", "unknown", "cancelled", "located"],
+        &[
+            "ordered",
+            "done",
+            "failed",
+            "unknown",
+            "cancelled",
+            "located",
+        ],
     ),
     (
         "job",
@@ -78,6 +92,7 @@ const OTHERS: &[(&str, &[&str])] = &[
         &["created", "updated", "deleted", "ordered", "read"],
     ),
     ("secret", &["read"]),
+    ("console", &["opened", "read", "typed", "took_over"]),
     ("set", &["deleted"]),
     ("token", &["created", "signed_on", "revoked"]),
     ("user", &["created", "updated", "deleted", "signed_on"]),

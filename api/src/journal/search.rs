@@ -101,7 +101,9 @@ fn broader_kind(act: &Act) -> Option<&'static str> {
     match act.kind.as_str() {
         "token" if is_by_provider && stands_for_sign_on => Some("user"),
         _ if act.outcome == Ending::Done => None,
-        "install" | "lock" | "power" | "secret" | "job" | "agent" | "discovered" => Some("machine"),
+        "install" | "lock" | "power" | "console" | "secret" | "job" | "agent" | "discovered" => {
+            Some("machine")
+        }
         "machine" if act.detail.starts_with("POST") && is_of_route(act, "/jobs") => Some("job"),
         "token" => Some("user"),
         "join_token" => Some("cluster"),

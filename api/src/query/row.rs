@@ -295,7 +295,10 @@ fn of_machine(state: &State, machine: &Machine, name: &str) -> Option<Value> {
             .map(|it| to_json(&view::power(state, it))),
         fields::HEALTH | fields::FIRMWARE if machine.bmc.is_none() => None,
         fields::HEALTH => Some(to_json(&view::health(state, &state.hardware_health(uuid)))),
-        fields::FIRMWARE => Some(to_json(&view::firmware(state, &state.hardware_health(uuid)))),
+        fields::FIRMWARE => Some(to_json(&view::firmware(
+            state,
+            &state.hardware_health(uuid),
+        ))),
         fields::HARDWARE => state
             .inventory(uuid)
             .map(|it| to_json(&view::inventory(it))),

@@ -4,6 +4,7 @@ pub mod bios;
 pub mod boot;
 pub mod boot_iso;
 pub mod boots;
+pub mod consoles;
 pub mod discovered;
 pub mod health;
 pub mod hosts;

@@ -82,6 +82,7 @@ fn handlers() -> Handlers {
         leases::bind,
         machines::boot::bind,
         machines::boots::bind,
+        machines::consoles::bind,
         machines::discovered::bind,
         machines::hosts::bind,
         machines::health::bind,
@@ -176,6 +177,7 @@ const DONE: StatusCode = StatusCode::NO_CONTENT;
 /// Describes the metrics of the API.
 pub fn describe_metrics() {
     layers::describe_metrics();
+    crate::consoles::describe_metrics();
     crate::delivery::describe_metrics();
     crate::journal::describe_metrics();
 }

@@ -26,6 +26,7 @@ CHECKS = [
 # These would end the node or keep it busy, so they get only their examples.
 NOT_GENERATED = {"drain_node", "fail_node", "delete_node", "renew_certificates", "get_backup"}
 NOT_GENERATED |= {"get_bmc_events", "locate_machine"}
+NOT_GENERATED |= {"get_console_host_key"}
 # These examples need a lease, a second node, a provider, an ISO or a file of a job. All others must succeed.
 REFUSED = {"get_lease", "delete_lease", "wait_for_lease", "delete_node", "fail_node", "replace_node"}
 REFUSED |= {"sign_on", "sign_off", "begin_sign_on", "finish_sign_on", "recognise_iso", "get_job_file"}
@@ -33,8 +34,9 @@ REFUSED |= {"sign_on", "sign_off", "begin_sign_on", "finish_sign_on", "recognise
 REFUSED |= {"locate_machine"}
 # These need a BMC that answers by Redfish.
 REFUSED |= {"get_bios", "confirm_flash_ended"}
+REFUSED |= {"get_console_host_key"}  # It needs a BMC with SSH.
 # Other values make the node wait, or probe the network.
-BOUNDED = {"min_revision": 1, "timeout_secs": 0, "probe": "false", "fresh": "false"}
+BOUNDED = {"connect": "false", "known_version": 1, "min_revision": 1, "timeout_secs": 0, "probe": "false", "fresh": "false"}
 STREAMS = {"watch": "list=true", "get_events": "after=0&limit=20"}
 
 INSTALL = ("POST", "machines/m1/install", {"bootenv": "debian"})
@@ -53,6 +55,7 @@ BEFORE = {
     "unlock_machine": [("PUT", "machines/m1/lock", {})],
     "withdraw_machines": [OFFER],
     **dict.fromkeys(WITH_CLAIM, [CLAIM]),
+    "get_console_host_key": [("PATCH", "machines/m1", {"bmc": None})],
     "delete_machine": [UNRESERVE],
     "delete_profile": [("PATCH", "machines/m1", {"profiles": []})],
     "delete_param": [("PATCH", "machines/m1", {"params": None})],
@@ -136,6 +139,8 @@ class Tester:
         if name in ["apply_bios", "update_firmware"]:
             node.name_controller()
             node.call("PUT", f"{API}/artifacts/firmware/bios.bin", data=FILE)
+        if name.endswith("_console"):
+            node.name_controller()
         if name.endswith(("order_job", "exec_job", "_agent")):
             node.enroll()
         if name in ["claim_machines", *WITH_CLAIM]:

@@ -73,7 +73,10 @@ pub const DERIVED: [(&str, &str); 9] = [
     ),
     (POWER, "Whether it is on, and its latest power action"),
     (HEALTH, "Its hardware health, as its BMC reported it last"),
-    (FIRMWARE, "Its firmware versions, as its BMC reported them last"),
+    (
+        FIRMWARE,
+        "Its firmware versions, as its BMC reported them last",
+    ),
     (
         HARDWARE,
         "What it was made of when it last booted the discovery system",

@@ -18,6 +18,7 @@ pub mod bearer;
 pub mod bulk;
 pub mod claims;
 pub mod cluster;
+pub mod consoles;
 pub mod dhcp;
 pub mod discovery;
 pub mod duration;

@@ -8,8 +8,8 @@ use crate::endpoint::{Declaration, Described, Dry, Needs};
 use crate::query::{Force, Freshness, Parameter, Protection, Query as _};
 use crate::resource::Resource;
 use crate::{
-    access, apply, audit, bulk, cluster, dhcp, discovery, events, health, jobs, leases, machines, objects,
-    power, service, uploads, zones,
+    access, apply, audit, bulk, cluster, dhcp, discovery, events, health, jobs, leases, machines,
+    objects, power, service, uploads, zones,
 };
 
 /// The path prefix of the API.
@@ -39,6 +39,7 @@ pub static ROUTES: LazyLock<Vec<Route>> = LazyLock::new(|| {
         bulk::ENDPOINTS,
         crate::claims::ENDPOINTS,
         cluster::ENDPOINTS,
+        crate::consoles::ENDPOINTS,
         discovery::ENDPOINTS,
         events::ENDPOINTS,
         crate::exec::ENDPOINTS,

@@ -3,13 +3,15 @@
 mod add;
 mod bios;
 mod bmc;
+mod bmc_ssh;
 mod boot;
 mod claim;
 mod claim_changes;
+mod console;
 mod discovered;
 mod firmware;
-mod health;
 mod firmware_update;
+mod health;
 mod import;
 mod install;
 mod pools;
@@ -23,8 +25,8 @@ use muster_client::Call;
 use muster_model::ObjectKind;
 use muster_types::bulk::{BULK_LABEL_MACHINES, LabelAll};
 use muster_types::machines::{
-    Boot, CANCEL_INSTALL, GET_MACHINE_PARAMS, GET_MACHINE_SECRETS, GET_REPORT, GET_TIMELINE,
-    LABEL_MACHINE, LOCK_MACHINE, LabelChanges, NewLock, NewName, RENAME_MACHINE, UNLOCK_MACHINE,
+    Boot, CANCEL_INSTALL, GET_MACHINE_PARAMS, GET_MACHINE_SECRETS, GET_TIMELINE, LABEL_MACHINE,
+    LOCK_MACHINE, LabelChanges, NewLock, NewName, RENAME_MACHINE, UNLOCK_MACHINE,
 };
 use muster_types::objects::LIST_OBJECTS;
 use muster_types::values::to_json;
@@ -81,6 +83,10 @@ pub enum MachineVerb {
     /// Set the BMC of a machine.
     #[command(subcommand)]
     Bmc(bmc::BmcVerb),
+    /// Open the serial console of a machine, or print its recorded output.
+    ///
+    /// Ctrl-] quits. Input from a pipe is typed, and then the screen is printed.
+    Console(console::ConsoleOptions),
     /// Create and update machines from a spreadsheet.
     ///
     /// The command says how it has read each column. An empty cell changes nothing. If a row is wrong, nothing is
@@ -233,6 +239,7 @@ pub async fn run(context: &Context, verb: MachineVerb) -> Result<(), Error> {
         MachineVerb::Locate(options) => health::locate(context, options).await,
         MachineVerb::Firmware(verb) => firmware::run(context, verb).await,
         MachineVerb::Bios(command) => bios::run(context, command).await,
+        MachineVerb::Console(options) => console::run(context, options).await,
         MachineVerb::Bmc(verb) => bmc::run(context, verb).await,
         MachineVerb::Import(options) => import::run(context, options).await,
         MachineVerb::Discovery(verb) => discovered::run(context, verb).await,
@@ -321,12 +328,7 @@ pub async fn run(context: &Context, verb: MachineVerb) -> Result<(), Error> {
         MachineVerb::Secrets { machine, param } => {
             secret_params::print(context, &GET_MACHINE_SECRETS, &machine, param).await
         }
-        MachineVerb::Report { machine } => {
-            let report = context
-                .client
-                .json(Call::to(&GET_REPORT, &[&machine]).newer());
-            context.printer.object(&report.await?)
-        }
+        MachineVerb::Report { machine } => console::report(context, &machine).await,
         MachineVerb::Timeline { machine } => {
             let page = context.client.json(Call::to(&GET_TIMELINE, &[&machine]));
             context.printer.list(requests::items(page.await?), FACTS)

@@ -460,6 +460,7 @@ impl Draft {
             password_sealed: None,
             protocol: Some(protocol),
             certificate: None,
+            ssh: None,
         };
         if !bmc.against().is_empty() {
             let text = "Its BMC is left out, because its address or its login is not valid. Muster uses no plain HTTP.";

@@ -173,6 +173,8 @@ impl Keeping {
         if let Some(known) = &self.bmc {
             keep_connection(&mut bmc, known);
         }
+        // Only a person accepts a host key.
+        bmc.ssh = self.bmc.as_ref().and_then(|known| known.ssh.clone());
         let password = Value::from(bmc.password.take());
         let place = self.machine().place(Bmc::SEALED_NAME);
         bmc.password_sealed = Some(seal(keyring, &password.to_string(), &place)?);

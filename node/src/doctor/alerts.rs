@@ -29,7 +29,10 @@ pub(super) fn last(state: &State, now: Timestamp, most: usize) -> Vec<Alert> {
             return None;
         }
         // These have findings of their own for as long as they last.
-        if matches!(alert.trouble, AlertKind::ClaimExpiring { .. } | AlertKind::HardwareFault { .. }) {
+        if matches!(
+            alert.trouble,
+            AlertKind::ClaimExpiring { .. } | AlertKind::HardwareFault { .. }
+        ) {
             return None;
         }
         let age_secs = now.secs_since(change.at);
@@ -78,7 +81,7 @@ fn present(state: &State, trouble: &AlertKind, age_secs: u64) -> Option<String> 
         | AlertKind::BootStalled { .. }
         | AlertKind::PowerFailed { .. }
         | AlertKind::ClaimExpiring { .. }
-| AlertKind::HardwareFault { .. }
+        | AlertKind::HardwareFault { .. }
         | AlertKind::JobPaused { .. } => None,
     }
 }
@@ -93,7 +96,7 @@ fn object(state: &State, trouble: &AlertKind) -> Option<(String, String)> {
         | AlertKind::BootStalled { machine, .. }
         | AlertKind::PowerFailed { machine, .. }
         | AlertKind::ClaimExpiring { machine, .. }
-| AlertKind::HardwareFault { machine, .. }
+        | AlertKind::HardwareFault { machine, .. }
         | AlertKind::WrongHost { machine, .. } => {
             let machine = state.machine_with_uuid(*machine)?;
             Some(("machine".to_owned(), machine.name.clone()))

@@ -2,7 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use muster_storage::model::{BmcCause, DiscoveryRule, HealthLevel, JobPhase, Machine, PoolPhase, Subnet};
+use muster_storage::model::{
+    BmcCause, DiscoveryRule, HealthLevel, JobPhase, Machine, PoolPhase, Subnet,
+};
 use muster_storage::state::{Budget, DISCOVERY, PendingAction};
 use muster_storage::{State, Timestamp};
 
@@ -13,6 +15,8 @@ pub struct Machines {
     pub is_paused: bool,
     /// For each kind of problem: the machines whose controllers have it, and what the first one says.
     pub problems: BTreeMap<BmcCause, (Vec<String>, String)>,
+    /// The machines whose serial consoles are needed and cannot be opened, each with the reason. The leader tells them.
+    pub consoles: Vec<(String, String)>,
     /// The names of machines that have the same controller.
     pub sharing: Vec<Vec<String>>,
     /// The machines whose firmware update was not seen to end.
@@ -86,7 +90,9 @@ fn faulty(state: &State) -> BTreeMap<HealthLevel, Vec<String>> {
 fn mixed_firmware(state: &State) -> Vec<(String, String, usize)> {
     let all = state.firmware_counts().into_iter();
     all.filter(|((model, _), versions)| !model.is_empty() && versions.len() > 1)
-        .map(|((model, component), versions)| (model.to_owned(), component.to_owned(), versions.len()))
+        .map(|((model, component), versions)| {
+            (model.to_owned(), component.to_owned(), versions.len())
+        })
         .collect()
 }
 
@@ -116,7 +122,9 @@ impl Machines {
                 continue;
             };
             by_address.entry(bmc.key()).or_default().push(name.clone());
-            facts.flashes_in_doubt.extend(power.has_flash_in_doubt().then(|| name.clone()));
+            facts
+                .flashes_in_doubt
+                .extend(power.has_flash_in_doubt().then(|| name.clone()));
             if let Some(problem) = &power.problem {
                 let known = facts
                     .problems

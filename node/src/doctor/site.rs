@@ -156,7 +156,12 @@ impl Inspector {
             machines: self.cluster.read(super::machines::Machines::of),
             ..Site::default()
         };
-        for answer in futures::future::join_all(asked).await {
+        let (answers, consoles) = tokio::join!(
+            futures::future::join_all(asked),
+            muster_api::consoles::problems(&self.cluster),
+        );
+        site.machines.consoles = consoles;
+        for answer in answers {
             match answer {
                 Ok(node) => site.nodes.push(node),
                 Err(unheard) => site.unheard.push(unheard),

@@ -3,10 +3,12 @@
 
 use std::io;
 use std::net::Ipv4Addr;
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
 use metrics_exporter_prometheus::PrometheusHandle;
+use muster_api::consoles::Consoles;
 use muster_api::node::{About, HostNetwork, Node, Question};
 use muster_raft::{Answerer, Cluster, Error};
 use muster_storage::command::DhcpClient;
@@ -44,15 +46,15 @@ pub struct NodeApi {
 
 impl NodeApi {
     /// Answers the questions of other nodes.
-    pub fn answerer(&self) -> Answerer {
+    pub fn answerer(&self, consoles: Arc<Consoles>) -> Answerer {
         let api = self.clone();
         peers::answerer(move |question| {
-            let api = api.clone();
-            Box::pin(async move { api.answer(question).await })
+            let (api, consoles) = (api.clone(), Arc::clone(&consoles));
+            Box::pin(async move { api.answer(question, &consoles).await })
         })
     }
 
-    async fn answer(&self, question: Question) -> Result<Value, String> {
+    async fn answer(&self, question: Question, consoles: &Consoles) -> Result<Value, String> {
         match question {
             Question::Facts { probe, forwarders } => {
                 let facts = self.inspector.node(probe, forwarders).await;
@@ -66,6 +68,7 @@ impl NodeApi {
             Question::Agents { machine } => Ok(muster_types::values::to_json(
                 &self.agent_calls.heard(machine),
             )),
+            Question::Console { request } => consoles.answer(request).await,
             Question::Fail { how } => {
                 fault_injection::carry_out(&self.cluster, how).await?;
                 Ok(Value::Null)

@@ -31,14 +31,20 @@ mod token;
 pub use agent::{AgentHost, AgentProcess, Agents, Credential};
 pub use alert::{Alert, AlertKind};
 pub use applied::{Applied, AppliedBootenv, AppliedField, AppliedFields, SetName};
-pub use bmc_change::{BIOS_PARAM, BiosSettings, BmcChange, ChangeNote, FirmwareUpdate, is_bios_password};
-pub use claim::{ClaimCreation, ClaimExpiry, PoolExit, MachineClaim, PoolPhase, Pooled, UnerasedMachine};
+pub use bmc_change::{
+    BIOS_PARAM, BiosSettings, BmcChange, ChangeNote, FirmwareUpdate, is_bios_password,
+};
+pub use claim::{
+    ClaimCreation, ClaimExpiry, MachineClaim, PoolExit, PoolPhase, Pooled, UnerasedMachine,
+};
 pub use discovery::{Discovered, DiscoveryReport, FormerMark, HardwareChange, Inventory, Tally};
 pub use hardware::{
     Disk, DiskChoice, Hardware, INSTALL_DISK, Mark, MemoryModule, NetworkCard, Part, printable,
     real_serial, real_uuid,
 };
-pub use health::{FirmwareInventory, FirmwareVersion, HardwareHealth, HealthLevel, HealthReading, HealthReport};
+pub use health::{
+    FirmwareInventory, FirmwareVersion, HardwareHealth, HealthLevel, HealthReading, HealthReport,
+};
 pub use install::{
     Attempt, BootReport, Ended, Install, InstallPhase, Lock, Served, Status, Verdict,
 };

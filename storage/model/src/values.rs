@@ -3,6 +3,7 @@
 pub mod address;
 mod arch;
 mod bmc;
+mod bmc_ssh;
 mod class;
 mod ids;
 mod loaders;
@@ -12,6 +13,7 @@ mod pool;
 
 pub use arch::{Arch, UnknownArch};
 pub use bmc::{Bmc, BmcAddress, BmcHost, BmcProtocol};
+pub use bmc_ssh::BmcSsh;
 pub use class::{Class, Condition};
 pub use ids::{BadMac, BadSha256, Mac, NodeId, Octets, Revision, Sha256, TextOctets, Timestamp};
 pub use loaders::{BadLoader, BadLoaders, LOADER_NAME_MAX, Loader, Loaders, LocalBoot, Platform};

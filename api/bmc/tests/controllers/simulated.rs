@@ -304,7 +304,8 @@ impl Simulated {
             self.lost_overrides -= 1;
             self.system()["Boot"]["BootSourceOverrideEnabled"] = "Disabled".into();
         } else {
-            self.done.extend(boot["BootSourceOverrideTarget"].as_str().map(str::to_owned));
+            self.done
+                .extend(boot["BootSourceOverrideTarget"].as_str().map(str::to_owned));
         }
         Reply::new(204, Value::Null)
     }

@@ -156,7 +156,7 @@ pub fn act(rights: &Rights, state: &State, act: &Act) -> bool {
         ("lock", _) => field(rights, &target(Scope::MACHINES), LOCKED),
         ("claim", _) => field(rights, &target(Scope::MACHINES), CLAIM),
         (_, Some(about)) => subject(rights, state, about, Value::Null).is_some(),
-        ("secret", None) => {
+        ("secret" | "console", None) => {
             let owner = match act.key.strip_prefix(OF_PROFILE) {
                 Some(name) => Target::named(ObjectKind::Profile, name),
                 None => target(Scope::MACHINES),
@@ -215,7 +215,7 @@ pub fn machine_of(subject: &Subject) -> Option<Uuid> {
             | AlertKind::JobPaused { machine, .. }
             | AlertKind::WrongHost { machine, .. }
             | AlertKind::ClaimExpiring { machine, .. }
-| AlertKind::HardwareFault { machine, .. }
+            | AlertKind::HardwareFault { machine, .. }
             | AlertKind::PowerFailed { machine, .. } => Some(machine),
             _ => None,
         },

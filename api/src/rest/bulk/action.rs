@@ -5,10 +5,13 @@ use muster_input::read::Node;
 use muster_storage::access::Rights;
 use muster_storage::command::{PowerCommand, PutMode};
 use muster_storage::model::{
-    Batch, BmcChange, InstallPhase, LeaseState, Machine, Object, ObjectKind, PowerAction, PowerPhase, Record,
+    Batch, BmcChange, InstallPhase, LeaseState, Machine, Object, ObjectKind, PowerAction,
+    PowerPhase, Record,
 };
 use muster_storage::{Command, Revision};
-use muster_types::bulk::{BiosAll, DeleteAll, FirmwareAll, InstallAll, LabelAll, PatchAll, PowerAll};
+use muster_types::bulk::{
+    BiosAll, DeleteAll, FirmwareAll, InstallAll, LabelAll, PatchAll, PowerAll,
+};
 use muster_types::query::Force;
 use muster_types::resource::Resource;
 use muster_types::{Code, Problem};
@@ -40,14 +43,30 @@ pub enum PowerRequest {
 }
 
 impl PowerRequest {
-    fn command(&self, app: &App, rights: &Rights, machine: &Machine, batch: &Batch) -> Result<PowerCommand, Problem> {
+    fn command(
+        &self,
+        app: &App,
+        rights: &Rights,
+        machine: &Machine,
+        batch: &Batch,
+    ) -> Result<PowerCommand, Problem> {
         let batch = Some(batch.clone());
         let change = match self {
-            Self::Plain(action) => return Ok(PowerCommand::Order { machine: machine.uuid, action: *action, batch }),
+            Self::Plain(action) => {
+                return Ok(PowerCommand::Order {
+                    machine: machine.uuid,
+                    action: *action,
+                    batch,
+                });
+            }
             Self::Bios => BmcChange::Bios(wanted_bios(app, rights, machine)?),
             Self::Firmware(update) => BmcChange::Firmware(update.clone()),
         };
-        Ok(PowerCommand::Change { machine: machine.uuid, change, batch })
+        Ok(PowerCommand::Change {
+            machine: machine.uuid,
+            change,
+            batch,
+        })
     }
 }
 
@@ -72,8 +91,8 @@ impl Change for InstallAll {
 
     fn action(_: Resource, body: Node) -> Result<Action, Problem> {
         let order: Self = muster_input::read_as(body)?;
-        let batch = (order.power || order.virtual_media)
-            .then(|| batch(order.batch.clone(), order.at_once));
+        let batch =
+            (order.power || order.virtual_media).then(|| batch(order.batch.clone(), order.at_once));
         Ok(Action::Install(order, batch))
     }
 }
@@ -84,7 +103,7 @@ impl Change for PowerAll {
     fn action(_: Resource, body: Node) -> Result<Action, Problem> {
         let order: Self = muster_input::read_as(body)?;
         Ok(Action::Power(
-PowerRequest::Plain(order.action),
+            PowerRequest::Plain(order.action),
             batch(order.batch, order.at_once),
         ))
     }
@@ -95,7 +114,10 @@ impl Change for BiosAll {
 
     fn action(_: Resource, body: Node) -> Result<Action, Problem> {
         let order: Self = muster_input::read_as(body)?;
-        Ok(Action::Power(PowerRequest::Bios, batch(order.batch, order.at_once)))
+        Ok(Action::Power(
+            PowerRequest::Bios,
+            batch(order.batch, order.at_once),
+        ))
     }
 }
 
@@ -104,7 +126,10 @@ impl Change for FirmwareAll {
 
     fn action(_: Resource, body: Node) -> Result<Action, Problem> {
         let order: Self = muster_input::read_as(body)?;
-        Ok(Action::Power(PowerRequest::Firmware(order.update), batch(order.batch, order.at_once)))
+        Ok(Action::Power(
+            PowerRequest::Firmware(order.update),
+            batch(order.batch, order.at_once),
+        ))
     }
 }
 
@@ -236,7 +261,8 @@ impl Action {
                     attempts: order.attempts,
                 })?);
                 if batch.is_some() {
-                    let netboot = PowerCommand::netboot(machine.uuid, order.virtual_media, batch.clone());
+                    let netboot =
+                        PowerCommand::netboot(machine.uuid, order.virtual_media, batch.clone());
                     commands.push(allowed(netboot.into())?);
                 }
                 if !is_needed(order, app, machine) {

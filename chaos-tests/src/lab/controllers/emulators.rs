@@ -2,7 +2,7 @@
 //! which is off at first.
 
 use std::fs::{self, File};
-use std::net::Ipv4Addr;
+use std::net::{Ipv4Addr, TcpListener, TcpStream};
 use std::path::PathBuf;
 use std::process::{Child, Command};
 use std::time::Duration;
@@ -43,6 +43,10 @@ pub struct Emulator {
     pub address: String,
     /// The arguments with which QEMU lets the machine ask it, if it can be asked from inside.
     pub inside: Vec<String>,
+    /// Where it runs.
+    pub host: Host,
+    /// `ipmi_sim` connects to this when it starts, as the serial port of its machine.
+    serial: Option<TcpListener>,
     /// Words in its log for `on`, `off`, `reset` and `pxe`.
     words: [&'static str; 4],
     dir: PathBuf,
@@ -54,9 +58,13 @@ impl Emulator {
     pub fn ipmi_sim(lab: &Lab) -> Result<Self> {
         let (host, dir) = place(lab)?;
         let chassis = format!("\"/bin/sh {}/chassis\"", dir.display());
+        let serial = host.inside(|| Ok(TcpListener::bind((ADDRESS, 0))?))?;
+        serial.set_nonblocking(true)?;
+        let serial_address = serial.local_addr()?;
         let lan = format!(
             "name \"m\"\nset_working_mc 0x20\nstartlan 1\naddr {ADDRESS} 623\npriv_limit admin\n\
              allowed_auths_admin md5\nguid 3f1c9a52b7d04e6a8c215d9e07a4b6f3\nlan_config_program {chassis}\nendlan\n\
+             sol \"tcp:{serial_address}\" 115200\n\
              chassis_control {chassis}\nserial 15 {ADDRESS} {INSIDE_PORT} codec VM\n\
              user 2 true \"{USER}\" \"{PASSWORD}\" admin 10 md5\n"
         );
@@ -87,6 +95,11 @@ impl Emulator {
             "-chardev socket,id=bmc,host={ADDRESS},port={INSIDE_PORT},reconnect=1 \
              -device ipmi-bmc-extern,id=bmc,chardev=bmc -device isa-ipmi-kcs,bmc=bmc"
         );
+        // The listener above has satisfied the wait in `start`.
+        wait_until("ipmi_sim to listen", START, || {
+            Ok((!host.run("ss", &["-Hlun"])?.is_empty()).then_some(()))
+        })?;
+        emulator.serial = Some(serial);
         emulator.inside = arguments.split(' ').map(str::to_owned).collect();
         Ok(emulator)
     }
@@ -144,6 +157,8 @@ impl Emulator {
         let emulator = Self {
             address,
             inside: Vec::new(),
+            host: host.clone(),
+            serial: None,
             words,
             dir,
             child: child.context("starting an emulator")?,
@@ -151,6 +166,14 @@ impl Emulator {
         let listens = || Ok((!host.run("ss", &["-Hltun"])?.is_empty()).then_some(()));
         wait_until("the emulator to listen", START, listens).with_context(|| emulator.log())?;
         Ok(emulator)
+    }
+
+    /// The machine's end of the serial port. It can be taken once.
+    pub fn serial_port(&self) -> Result<TcpStream> {
+        let listener = self.serial.as_ref().context("it has no serial port")?;
+        wait_until("the serial port", START, || {
+            Ok(listener.accept().ok().map(|(port, _)| port))
+        })
     }
 
     /// What it has done, in order: `off`, `on`, `reset`, and `pxe` for the next boot.

@@ -5,6 +5,7 @@ mod emulators;
 mod load;
 mod passwords;
 mod quirks;
+mod serial_console;
 mod takeover;
 mod virtual_media;
 

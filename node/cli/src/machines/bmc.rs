@@ -20,6 +20,10 @@ pub enum BmcVerb {
     ///
     /// It is stored even if it does not answer. By Redfish, the password goes only to a certificate that was accepted.
     Set(SetOptions),
+    /// Reach the serial console by SSH, for a BMC that has IPMI off.
+    ///
+    /// The password goes only to the host key that was accepted.
+    Ssh(super::bmc_ssh::SshOptions),
     /// Forget the BMC of a machine, and its password.
     Unset {
         /// Name, UUID, MAC or IP address of the machine.
@@ -67,6 +71,7 @@ fn digest(text: &str) -> Result<Sha256, muster_model::BadSha256> {
 pub async fn run(context: &Context, verb: BmcVerb) -> Result<(), Error> {
     match verb {
         BmcVerb::Set(options) => set(context, options).await,
+        BmcVerb::Ssh(options) => super::bmc_ssh::run(context, options).await,
         BmcVerb::Unset { machine, mode } => {
             let call = Call::to(&PATCH_OBJECT, &["machines", &machine])
                 .body(&PatchBody(json!({"bmc": null})));

@@ -118,6 +118,7 @@ pub fn findings(facts: &Machines) -> Vec<Finding> {
         .into_iter()
         .chain(problems)
         .chain(sharing)
+        .chain(facts.consoles.iter().take(MANY).map(of_console))
         .chain(flashes)
         .chain(without_medium)
         .chain(idle)
@@ -130,6 +131,17 @@ pub fn findings(facts: &Machines) -> Vec<Finding> {
         .chain(facts.pending_after_restore.iter().map(of_pending))
         .chain(of_protection(facts.unprotected))
         .collect()
+}
+
+fn of_console((machine, why): &(String, String)) -> Finding {
+    found(
+        Severity::Warning,
+        "power",
+        format!("the serial console of `{machine}` cannot be opened: {why}"),
+        "its output is neither shown nor recorded",
+        "see docs/operate/serial-console.md",
+    )
+    .about("machine", machine)
 }
 
 /// All of them are listed, because each needs a decision.

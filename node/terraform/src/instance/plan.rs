@@ -48,7 +48,12 @@ pub fn attributes() -> Vec<Attribute> {
         given("where", Type::Text, "Only a machine that meets this."),
         given("bootenv", Type::Text, "The OS to install."),
         given("ssh_keys", Type::texts(), "Public SSH keys."),
-        given("user_data", Type::Text, "For cloud-init, Ignition or Talos.").sensitive(),
+        given(
+            "user_data",
+            Type::Text,
+            "For cloud-init, Ignition or Talos.",
+        )
+        .sensitive(),
         given("params", Type::Any, "Params of the claim.").sensitive(),
         given("power", Type::Bool, "Power it on. Default: true."),
         Attribute::new(

@@ -55,7 +55,8 @@ impl Rules {
             | Verb::Render
             | Verb::Secrets
             | Verb::Admin
-            | Verb::Firmware | Verb::Claim => false,
+            | Verb::Firmware
+            | Verb::Claim => false,
         };
         is_for_holders && self.allow(Verb::Claim, &pool)
     }

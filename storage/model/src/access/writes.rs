@@ -222,25 +222,34 @@ impl<'a> Check<'a> {
                 self.put(&Object::Machine(machine), PutMode::Replace)
             }
             Command::RenameMachine(rename) => self.rename(rename),
-            Command::Power(command) => match **command {
-                PowerCommand::Change { machine, ref change, .. } => {
-                    rights.require(Verb::of_action(change.action()), &Target::machine(self.machine(machine)?))?;
-                    match change {
-                        BmcChange::Firmware(update) => self.names(&Reference::needed(ObjectKind::Artifact, &update.artifact)),
-                        BmcChange::Bios(_) | BmcChange::VirtualMedia => Ok(()),
+            Command::Power(command) => {
+                match **command {
+                    PowerCommand::Change {
+                        machine,
+                        ref change,
+                        ..
+                    } => {
+                        rights.require(
+                            Verb::of_action(change.action()),
+                            &Target::machine(self.machine(machine)?),
+                        )?;
+                        match change {
+                            BmcChange::Firmware(update) => self
+                                .names(&Reference::needed(ObjectKind::Artifact, &update.artifact)),
+                            BmcChange::Bios(_) | BmcChange::VirtualMedia => Ok(()),
+                        }
                     }
+                    PowerCommand::ConfirmFlashEnded { machine } => {
+                        rights.require(Verb::Firmware, &Target::machine(self.machine(machine)?))
+                    }
+                    PowerCommand::Forget { machine } => rights
+                        .require_by_rule(Verb::Power, &Target::machine(self.machine(machine)?)),
+                    PowerCommand::Order { machine, .. } | PowerCommand::Cancel { machine } => {
+                        rights.require(Verb::Power, &Target::machine(self.machine(machine)?))
+                    }
+                    _ => rights.require(Verb::Admin, &Target::all(Scope::Cluster)),
                 }
-                PowerCommand::ConfirmFlashEnded { machine } => {
-                    rights.require(Verb::Firmware, &Target::machine(self.machine(machine)?))
-                }
-                PowerCommand::Forget { machine } => {
-                    rights.require_by_rule(Verb::Power, &Target::machine(self.machine(machine)?))
-                }
-                PowerCommand::Order { machine, .. } | PowerCommand::Cancel { machine } => {
-                    rights.require(Verb::Power, &Target::machine(self.machine(machine)?))
-                }
-                _ => rights.require(Verb::Admin, &Target::all(Scope::Cluster)),
-            },
+            }
             // It could become any machine.
             Command::Discovery(command)
                 if matches!(

@@ -6,8 +6,8 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use crate::{
-    Batch, BmcChange, ChangeNote, BmcIdentity, DiscoveryReport, Mac, NodeId, PowerAction, PowerPhase, PowerStep, Reading,
-    Revision, Sealed, Sha256,
+    Batch, BmcChange, BmcIdentity, ChangeNote, DiscoveryReport, Mac, NodeId, PowerAction,
+    PowerPhase, PowerStep, Reading, Revision, Sealed, Sha256,
 };
 
 /// A write about the power of machines.
@@ -91,8 +91,16 @@ impl PowerCommand {
     /// The order that boots a machine into its install.
     pub fn netboot(machine: Uuid, by_virtual_media: bool, batch: Option<Batch>) -> Self {
         match by_virtual_media {
-            true => Self::Change { machine, change: BmcChange::VirtualMedia, batch },
-            false => Self::Order { machine, action: PowerAction::Netboot, batch },
+            true => Self::Change {
+                machine,
+                change: BmcChange::VirtualMedia,
+                batch,
+            },
+            false => Self::Order {
+                machine,
+                action: PowerAction::Netboot,
+                batch,
+            },
         }
     }
 }

@@ -52,7 +52,7 @@ impl<'a> SecretField<'a> {
     pub(super) fn of_bmc(bmc: &'a mut Bmc) -> Self {
         Self {
             name: "bmc.password",
-            belongs_to: &["bmc.address", "bmc.certificate"],
+            belongs_to: &["bmc.address", "bmc.certificate", "bmc.ssh"],
             plain: &mut bmc.password,
             sealed: &mut bmc.password_sealed,
         }

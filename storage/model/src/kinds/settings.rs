@@ -124,6 +124,10 @@ pub struct Settings {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     #[schemars(extend("examples" = [true]))]
     pub protect_in_use: bool,
+    /// Whether the serial consoles of machines are recorded during installs. A PUT that leaves this out keeps it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[schemars(extend("examples" = [false]))]
+    pub record_consoles: bool,
 }
 
 /// How much space artifacts may use, and how nodes check and remove them.
@@ -277,6 +281,7 @@ impl Default for Settings {
             dhcp: SiteDhcp::default(),
             dns_forwarders: Vec::new(),
             protect_in_use: false,
+            record_consoles: false,
         }
     }
 }

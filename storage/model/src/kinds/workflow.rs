@@ -120,7 +120,11 @@ impl WorkflowStep {
         ];
         all.into_iter()
             .filter_map(|(field, kind, name)| Some((field, kind, name.as_ref()?)))
-.chain(self.firmware.iter().map(|update| ("firmware.artifact", ObjectKind::Artifact, &update.artifact)))
+            .chain(
+                self.firmware
+                    .iter()
+                    .map(|update| ("firmware.artifact", ObjectKind::Artifact, &update.artifact)),
+            )
     }
 
     fn against(&self, at: &str, syntax: SelectorSyntax) -> Vec<Rejection> {

@@ -312,7 +312,11 @@ impl State {
             true => told.clone(),
             false => report,
         };
-        if verdict.is_some() || !self.pooled(machine).is_some_and(crate::Pooled::keeps_report) {
+        if verdict.is_some()
+            || !self
+                .pooled(machine)
+                .is_some_and(crate::Pooled::keeps_report)
+        {
             self.put(RowKey::Report(machine), Some(Row::Report(kept)));
         }
         self.changed(context, Action::Created, Subject::Report(told));

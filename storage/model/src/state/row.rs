@@ -15,10 +15,10 @@ use crate::event::Change;
 use crate::journal::{Delivery, JournalFile, Receiver, Stream, TailEntry};
 use crate::schema::{self, Corrupt};
 use crate::{
-    Agents, Applied, BootReport, Discovered, FormerMark, HardwareHealth, Identifier, Install, Inventory, Job,
-    JobStatus, JoinToken, Lease, Lock, Mac, MachineClaim, Mark, Member, NodeId, Object, ObjectKind,
-    Output, PoolExit, Pooled, Power, ProviderKeys, Record, Revision, Run, Sha256, Tally, Timeline,
-    Token, UnerasedMachine,
+    Agents, Applied, BootReport, Discovered, FormerMark, HardwareHealth, Identifier, Install,
+    Inventory, Job, JobStatus, JoinToken, Lease, Lock, Mac, MachineClaim, Mark, Member, NodeId,
+    Object, ObjectKind, Output, PoolExit, Pooled, Power, ProviderKeys, Record, Revision, Run,
+    Sha256, Tally, Timeline, Token, UnerasedMachine,
 };
 
 /// The key of a row. Its encoded form begins with a byte for the table, and sorts in the same order as the table.

@@ -7,7 +7,7 @@ use std::str::FromStr;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{Mac, Sha256};
+use super::{BmcSsh, Mac, Sha256};
 use crate::command::Rejection;
 use crate::records::Sealed;
 use crate::rules::{invalid, is_host};
@@ -42,6 +42,11 @@ pub struct Bmc {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(extend("examples" = ["6923dd1bc0460082c5d55a831908c24a282860b7f1cd6c2b79cf1bc8857c639c"]))]
     pub certificate: Option<Sha256>,
+    /// Reach the serial console by SSH instead of IPMI. A change needs the password again. A PUT that leaves this out
+    /// keeps it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(extend("examples" = [{"vendor": "dell", "host_key": "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIGvtZgmKrbmPVWEL9xlz1s+HusWY/hX9ShygBXZvKnWG"}]))]
+    pub ssh: Option<Box<BmcSsh>>,
 }
 
 impl fmt::Debug for Bmc {
@@ -208,6 +213,7 @@ impl Bmc {
         if found.is_empty() {
             found.extend(self.place().err().map(|why| invalid("bmc.address", &why)));
         }
+        found.extend(self.ssh.as_deref().and_then(BmcSsh::against));
         found
     }
 }

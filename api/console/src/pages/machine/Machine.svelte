@@ -31,8 +31,9 @@
   import Params from './Params.svelte';
   import RenameDialog from './RenameDialog.svelte';
   import Run from './Run.svelte';
+  import SerialConsole from './SerialConsole.svelte';
 
-  const TABS = ['boot', 'files', 'params', 'hardware', 'health', 'jobs', 'history', 'edit'];
+  const TABS = ['boot', 'console', 'files', 'params', 'hardware', 'health', 'jobs', 'history', 'edit'];
   const { name }: { name: string } = $props();
   const kind = kinds.find((it) => it.plural === 'machines');
   const tab = $derived(TABS.find((it) => it === route.query.tab) ?? 'boot');
@@ -105,6 +106,8 @@
     <Tabs tabs={TABS} chosen={tab} />
     {#if tab === 'boot' && machine && uuid}
       <Overview {machine} profiles={value.profiles ?? []} problems={value.problems ?? []} {on} {onboot} />
+    {:else if tab === 'console' && uuid}
+      {#key uuid}<SerialConsole {uuid} name={value.name} />{/key}
     {:else if tab === 'files'}
       <Files name={value.name} labels={value.labels} bootenv={value.install?.bootenv} {on} />
     {:else if tab === 'params'}

@@ -13,6 +13,7 @@
   import { causesOf, type Cause } from '../../site/why';
   import { readCards } from '../stuck.svelte';
   import Dhcp from './Dhcp.svelte';
+  import LastScreen from './LastScreen.svelte';
   import Power from './Power.svelte';
   import Timeline from './Timeline.svelte';
   import Why from './Why.svelte';
@@ -67,6 +68,7 @@
     <Said text="{install.why ?? ''}." />
     {#if report.value?.body && report.value.at >= install.ordered_at}<pre class="why">{report.value.body}</pre>{/if}
   </Notice>
+  {#if machine.bmc && (session.may('console', 'machines', machine) || session.may('console', 'pools'))}<LastScreen uuid={machine.uuid} />{/if}
 {:else if state === 'suspended' && install}
   <Notice tone="late">
     <strong>The install of {install.bootenv} is suspended.</strong>

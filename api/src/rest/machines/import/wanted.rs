@@ -180,6 +180,7 @@ impl Row {
                 user,
                 password,
                 password_sealed: None,
+                ssh: None,
             })
         });
         Self {

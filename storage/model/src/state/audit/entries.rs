@@ -262,7 +262,7 @@ impl State {
                 | AlertKind::JobPaused { machine, .. }
                 | AlertKind::WrongHost { machine, .. }
                 | AlertKind::ClaimExpiring { machine, .. }
-| AlertKind::HardwareFault { machine, .. }
+                | AlertKind::HardwareFault { machine, .. }
                 | AlertKind::PowerFailed { machine, .. } => {
                     self.act_on_machine(context, alert.trouble.label(), machine, subject.clone())
                 }

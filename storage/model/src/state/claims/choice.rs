@@ -65,7 +65,9 @@ impl State {
             PoolPhase::Free if self.open_run(machine).is_some() => "in a job",
             PoolPhase::Free if self.active_install(machine).is_some() => "being installed",
             PoolPhase::Free if self.has_purpose(machine) => "in use for another purpose",
-            PoolPhase::Free if self.is_being_serviced(machine) => "getting firmware or BIOS settings",
+            PoolPhase::Free if self.is_being_serviced(machine) => {
+                "getting firmware or BIOS settings"
+            }
             PoolPhase::Free => return None,
         })
     }

@@ -225,7 +225,9 @@ impl State {
             .as_ref()
             .is_some_and(|it| it.cleanup.contains(&run.step));
         let is_rebooting = run.after_reboot.is_some() || job.work(run.step) == Some(&Work::Reboot);
-        let is_unstoppable = self.may_flash(run.machine) || is_rebooting || job.task(run.step).is_some_and(|it| it.unstoppable);
+        let is_unstoppable = self.may_flash(run.machine)
+            || is_rebooting
+            || job.task(run.step).is_some_and(|it| it.unstoppable);
         if is_at_one || is_unstoppable && run.phase == RunPhase::Running {
             return self.put_run(Run { failure, ..run });
         }

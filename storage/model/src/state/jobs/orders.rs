@@ -115,7 +115,9 @@ impl State {
         let power = power.and_then(|it| Some((it.phase, it.ended.clone()?.why)));
         let (outcome, why) = match (job.work(run.step), install, power) {
             (_, Some((InstallPhase::Installed, why)), _)
-            | (Some(Work::Power(_) | Work::Firmware(_)), _, Some((PowerPhase::Done, why))) => (StepOutcome::Done, why),
+            | (Some(Work::Power(_) | Work::Firmware(_)), _, Some((PowerPhase::Done, why))) => {
+                (StepOutcome::Done, why)
+            }
             // The installer may still be writing, so a person decides when the next step can begin.
             (_, Some((InstallPhase::Unconfirmed, why)), _) => {
                 if run.phase == RunPhase::Interrupted {

@@ -6,11 +6,15 @@ use std::fmt;
 use uuid::Uuid;
 
 use super::{MachineUse, purpose_marks};
-use crate::command::{ClaimCommand, JobCommand, JobOrder, PowerCommand, Proposal, Rejection, Steering};
+use crate::command::{
+    ClaimCommand, JobCommand, JobOrder, PowerCommand, Proposal, Rejection, Steering,
+};
 use crate::journal::Act;
 use crate::state::Plan;
 use crate::state::table::{Context, State};
-use crate::{Actor, Command, LOCAL, Machine, Object, ObjectKind, PoolPhase, PowerAction, Run, Task, Work};
+use crate::{
+    Actor, Command, LOCAL, Machine, Object, ObjectKind, PoolPhase, PowerAction, Run, Task, Work,
+};
 
 /// What a command does to a machine, the worst first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -104,7 +108,9 @@ impl State {
                     .filter_map(|uuid| of_uuid(uuid, harm))
                     .collect()
             }
-            Command::Power(command) => Vec::from_iter(shut_down_by(command).and_then(|uuid| of_uuid(uuid, Harm::Shutdown))),
+            Command::Power(command) => {
+                Vec::from_iter(shut_down_by(command).and_then(|uuid| of_uuid(uuid, Harm::Shutdown)))
+            }
             Command::Job(command) => match &**command {
                 JobCommand::Order(order) => self.risks_of_order(order, by),
                 JobCommand::Steer { job, how, machines } => {
@@ -385,11 +391,19 @@ impl State {
 /// The machine whose OS a command may shut down.
 fn shut_down_by(command: &PowerCommand) -> Option<Uuid> {
     let (machine, action) = match command {
-        PowerCommand::Order { machine, action, .. } => (*machine, *action),
-        PowerCommand::Change { machine, change, .. } => (*machine, change.action()),
+        PowerCommand::Order {
+            machine, action, ..
+        } => (*machine, *action),
+        PowerCommand::Change {
+            machine, change, ..
+        } => (*machine, change.action()),
         _ => return None,
     };
-    matches!(action, PowerAction::Shutdown | PowerAction::Bios | PowerAction::Firmware).then_some(machine)
+    matches!(
+        action,
+        PowerAction::Shutdown | PowerAction::Bios | PowerAction::Firmware
+    )
+    .then_some(machine)
 }
 
 impl Harm {
@@ -398,9 +412,10 @@ impl Harm {
         use MachineUse::{Claim, Job, Pool, Purpose, Restored, Unerased};
         match (self, used) {
             (Self::Erase | Self::Delete | Self::BootOther, _) => true,
-            (Self::Release | Self::AddPurpose | Self::Shutdown | Self::Expire | Self::Transfer, Claim { .. }) => {
-                !is_holder
-            }
+            (
+                Self::Release | Self::AddPurpose | Self::Shutdown | Self::Expire | Self::Transfer,
+                Claim { .. },
+            ) => !is_holder,
             (Self::Release | Self::Offer, Job { id, .. }) => release_job != Some(*id),
             (Self::Release | Self::Offer | Self::RemovePurpose | Self::Rename, Purpose { .. })
             | (Self::ContinueErase | Self::UndeclarePurpose | Self::RemoveMac, Purpose { .. })

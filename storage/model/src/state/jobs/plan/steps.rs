@@ -10,8 +10,8 @@ use super::{BOOT_SECS, ERASE_DISKS, Plan};
 use crate::command::{JobOrder, Rejection};
 use crate::state::State;
 use crate::{
-    AtOnce, Block, Bootenv, DelegateTo, FirmwareUpdate, Job, JobStep, Kind, LOCAL, On, Task, Work, Workflow,
-    WorkflowStep, cost,
+    AtOnce, Block, Bootenv, DelegateTo, FirmwareUpdate, Job, JobStep, Kind, LOCAL, On, Task, Work,
+    Workflow, WorkflowStep, cost,
 };
 
 /// How deep workflows may be nested.
@@ -290,15 +290,22 @@ impl<'a> Layout<'a, '_> {
     }
 
     /// The update of a step, with the values of the params that it names.
-    fn firmware_update(&mut self, step: &WorkflowStep, scope: &Scope<'a>) -> Option<FirmwareUpdate> {
+    fn firmware_update(
+        &mut self,
+        step: &WorkflowStep,
+        scope: &Scope<'a>,
+    ) -> Option<FirmwareUpdate> {
         let written = step.firmware.as_ref()?;
         let update = FirmwareUpdate {
             artifact: self.name(Some(&written.artifact), scope)?,
-            component: self.name(Some(&written.component), scope).unwrap_or_default(),
+            component: self
+                .name(Some(&written.component), scope)
+                .unwrap_or_default(),
             version: self.name(Some(&written.version), scope).unwrap_or_default(),
         };
         if let Err(wrong) = self.state.check_update(&update) {
-            self.plan.refuse(format!("a step `firmware` is wrong: {wrong}"));
+            self.plan
+                .refuse(format!("a step `firmware` is wrong: {wrong}"));
         }
         Some(update)
     }
