@@ -1,3 +1,4 @@
+{% set links %}{% include "debian/installer-links" %}{% endset -%}
 # fetch FILE…: fetches files of this machine from any node.
 fetch() {
     for pause in 0 2 8 20 30 60; do
@@ -22,7 +23,14 @@ plan() {
 # Replaces each @MAC@ in the network settings by the name of that card.
 name_cards() {
     for card in /sys/class/net/*; do
+        {%- if links %}
+        # A bond, its members and its VLANs all show the same MAC.
+        [ -e "$card/device" ] || continue
+        mac=$(cat "$card/bonding_slave/perm_hwaddr" 2>/dev/null || cat "$card/address")
+        sed -i "s/@$mac@/${card##*/}/g" $files/interfaces
+        {%- else %}
         sed -i "s/@$(cat "$card/address")@/${card##*/}/g" $files/interfaces
+        {%- endif %}
     done
     unknown=$(sed -n 's/.*@\([0-9a-f:]\{17\}\)@.*/\1/p' $files/interfaces | sort -u)
     {%- if params.network and not params["network-hook"] %}
@@ -34,10 +42,24 @@ name_cards() {
 $(grep . /sys/class/net/*/address | sed 's,/sys/class/net/,,; s,/address:, ,')"
 }
 
+{% if links -%}
+{% set domain %}{% include "common/domain" %}{% endset -%}
+# netcfg is turned off, and would otherwise pass these on.
+set_domain_and_ntp_servers() {
+    domain={% if domain %}{{ domain | shell }}{% else %}$(cat /tmp/domain_name 2>/dev/null || true){% endif %}
+    name=$(cat /etc/hostname)
+    [ -z "$domain" ] || sed -i "/^127.0.1.1/c127.0.1.1 $name.$domain $name" /etc/hosts
+    [ ! -s /tmp/dhcp-ntp-servers ] || debconf-set netcfg/dhcp_ntp_servers "$(cat /tmp/dhcp-ntp-servers)"
+}
+
+{% endif -%}
 stage_start() {
     mkdir -p $files
     fetch preseed.cfg interfaces late.sh
     name_cards
+    {%- if links %}
+    set_domain_and_ntp_servers
+    {%- endif %}
     watch_for_failures
     . /lib/preseed/preseed.sh
     early=$(debconf-get preseed/early_command)
