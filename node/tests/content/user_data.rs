@@ -93,11 +93,11 @@ fn no_os_ignores_user_data_silently() {
     let site = Site::start();
     for system in systems().filter(|system| system.bootenv.installs) {
         let refusal = site.assign(system, &with_user_data("packages: [nginx]"));
-        assert!(
-            refusal.is_some() || template_of(system).is_none(),
-            "{}",
-            system.name
-        );
+        if let Some(template) = template_of(system) {
+            // Ubuntu only warns.
+            let is_refused = template != "ubuntu/user-data";
+            assert_eq!(refusal.is_some(), is_refused, "{}", system.name);
+        }
         let checks = site
             .render(system.bootenv.checks.as_ref().unwrap())
             .unwrap();
