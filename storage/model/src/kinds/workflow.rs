@@ -134,7 +134,7 @@ impl WorkflowStep {
         let timeout = format!("{at}.timeout_secs");
         let found = [
             (count != 1).then(|| {
-                invalid(at, "must have exactly one of task, workflow, install, boot, reboot, power and approve")
+                invalid(at, "must have exactly one of task, workflow, install, boot, reboot, power, firmware and approve")
             }),
             self.check_at_once().err().map(|why| invalid(&format!("{at}.at_once"), &why)),
             self.power.is_some_and(|action| !action.is_plain()).then(|| {

@@ -203,6 +203,15 @@ fn wanted_bios_settings_come_from_a_profile_and_have_no_passwords() {
 }
 
 #[test]
+fn no_install_begins_while_bios_settings_are_pending() {
+    let (mut world, machine) = world();
+    world.run(change(machine, json!({"bios": {"Sriov": "Enabled"}})));
+    world.refuses(install(machine), "is getting BIOS settings");
+    world.run(PowerCommand::Cancel { machine });
+    world.run(install(machine));
+}
+
+#[test]
 fn the_end_of_an_install_ejects_its_iso_and_blocks_no_other_action() {
     let (mut world, machine) = world();
     world.run(install(machine));

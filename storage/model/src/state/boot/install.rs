@@ -145,7 +145,7 @@ impl State {
     ) -> Result<Effect, Rejection> {
         let machine = self.named_machine(uuid)?;
         self.check_unlocked(machine)?;
-        self.check_no_flash(uuid)?;
+        self.check_not_being_serviced(uuid)?;
         // A new order takes the place of one that a restore has suspended.
         let is_in_the_way = |install: &Install| !(self.knows_uses() && install.is_suspended());
         if self.active_install(uuid).is_some_and(is_in_the_way) {

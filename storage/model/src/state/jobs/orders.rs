@@ -44,7 +44,7 @@ impl State {
         run: &mut Run,
     ) -> Result<bool, Rejection> {
         if job.disrupts(run.step) {
-            self.check_no_flash(run.machine)?;
+            self.check_not_being_serviced(run.machine)?;
         }
         if matches!(
             job.work(run.step),

@@ -65,6 +65,21 @@ impl State {
         }))
     }
 
+    /// As [`State::check_no_flash`], also for BIOS settings: their restart must not hit an install or a job step.
+    pub(in crate::state) fn check_not_being_serviced(
+        &self,
+        machine: Uuid,
+    ) -> Result<(), Rejection> {
+        self.check_no_flash(machine)?;
+        if !self.is_being_serviced(machine) {
+            return Ok(());
+        }
+        let name = &self.named_machine(machine)?.name;
+        Err(Rejection::Conflict(format!(
+            "machine `{name}` is getting BIOS settings; wait for that, or run `muster machines power cancel {name}`"
+        )))
+    }
+
     /// Checks what can be known of an update without its BMC.
     pub(in crate::state) fn check_update(&self, update: &FirmwareUpdate) -> Result<(), Rejection> {
         for (field, text) in [
