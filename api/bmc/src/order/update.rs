@@ -4,7 +4,8 @@
 use std::time::Duration;
 
 use muster_model::{
-    BmcCause, BmcProblem, ChangeNote, FirmwareUpdate, Power, PowerOrder, PowerPhase, PowerStep,
+    BmcCause, BmcProblem, ChangeNote, FirmwareUpdate, Power, PowerOrder, PowerPhase, PowerState,
+    PowerStep,
 };
 use tokio::time::{Instant, sleep};
 
@@ -21,8 +22,8 @@ const NOTES: (u32, Duration) = (10, Duration::from_secs(1));
 pub struct Patience {
     /// Between two looks.
     pub look: Duration,
-    /// Before it restarts the machine, or trusts a version without a task. Some BMCs restart it by themselves, and
-    /// flash then.
+    /// Before it restarts the machine, or trusts a version without a completed task. Some BMCs restart it by
+    /// themselves, and flash then.
     pub quiet: Duration,
     /// For the result, while no task is seen to run.
     pub without_task: Duration,
@@ -229,15 +230,20 @@ impl<C: Flasher, F: Notes> Flash<'_, C, F> {
     async fn follow(&mut self, may_restart: bool) -> Result<Progress, Stop> {
         let began = Instant::now();
         let (mut ran_at, mut idle_since, mut other_seen_at) = (began, began, began);
-        let (mut good_looks, mut has_completed) = (0, false);
+        let (mut good_looks, mut has_completed, mut was_down) = (0, false, false);
         loop {
             sleep(self.patience.look).await;
-            let said = match self.look().await {
+            let seen = self.look().await;
+            has_completed |= matches!(seen, Ok((TaskState::Completed, _)));
+            was_down |= seen.is_ok() && !self.work.is(PowerState::On);
+            // A machine that has restarted by itself may flash during its POST, when the power button cuts the power.
+            let may_restart = may_restart && (!was_down || self.work.is(PowerState::Off));
+            let said = match seen {
                 Ok((_, Some(version))) if version == self.update.version => {
                     good_looks += 1;
-                    // Without a task, nothing else tells that the BMC has stopped writing.
+                    // Without a completed task, nothing else tells that the BMC has stopped writing.
                     if good_looks >= GOOD_LOOKS
-                        && (self.task.is_some() || other_seen_at.elapsed() >= self.patience.quiet)
+                        && (has_completed || other_seen_at.elapsed() >= self.patience.quiet)
                     {
                         return Ok(Progress::Updated);
                     }
@@ -252,7 +258,6 @@ impl<C: Flasher, F: Notes> Flash<'_, C, F> {
                     "the BMC's task is still running".to_owned()
                 }
                 Ok((task, version)) => {
-                    has_completed |= task == TaskState::Completed;
                     let is_ready = task == TaskState::Staged || has_completed && version.is_some();
                     if may_restart && is_ready && idle_since.elapsed() >= self.patience.quiet {
                         return Ok(Progress::NeedsRestart);

@@ -72,8 +72,6 @@ impl Configurable for Redfish {
         fence: &mut impl Fence,
         identity: &BmcIdentity,
     ) -> Result<Option<String>, NotSet> {
-        // The quirks depend on it.
-        self.root().await?;
         match setting {
             Setting::Bios(changes) => return self.set_bios(changes, fence, identity).await,
             Setting::Insert(url) => self.insert_iso(url, fence, identity).await?,

@@ -120,13 +120,24 @@ async fn bios_passwords_are_not_shown() {
 
 #[tokio::test(start_paused = true)]
 async fn an_update_is_sent_once_whatever_the_bmc_does() {
-    for trap in [Trap::None, Trap::RestartsByItself, Trap::ForgetsTask] {
+    for trap in [
+        Trap::None,
+        Trap::RestartsByItself,
+        Trap::ForgetsTask,
+        Trap::HidesTask,
+    ] {
         let bench = bench(trap).await;
         for _ in 0..2 {
             bench.has_done(&carry_out(&bench, &update()).await, &["Update"]);
         }
         assert!(!is_working(&bench), "{trap:?}");
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_machine_that_has_restarted_by_itself_is_not_shut_down() {
+    let bench = bench(Trap::FlashesDuringPost).await;
+    bench.has_done(&carry_out(&bench, &update()).await, &["Update"]);
 }
 
 #[tokio::test(start_paused = true)]

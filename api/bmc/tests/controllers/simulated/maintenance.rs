@@ -27,6 +27,10 @@ pub enum Trap {
     Stages,
     /// It says that, and restarts the machine by itself soon after.
     RestartsByItself,
+    /// The task completes at once. The BMC restarts the machine, which then flashes for a long time.
+    FlashesDuringPost,
+    /// It names a task that cannot be read.
+    HidesTask,
     /// The task ends as `Completed`, with the status `Critical`.
     FailsAsCompleted,
     /// The BMC restarts at the end of the task, and forgets it.
@@ -132,6 +136,7 @@ impl Maintenance {
             return;
         }
         match self.trap {
+            Trap::FlashesDuringPost => bmc.system()["BiosVersion"] = "2".into(),
             Trap::FailsAsCompleted => bmc.put(
                 TASK,
                 json!({"TaskState": "Completed", "TaskStatus": "Critical"}),
@@ -161,6 +166,7 @@ impl Maintenance {
     fn accepted(&self) -> Reply {
         match self.trap {
             Trap::LosesAnswer => Reply::error(503, "ServiceTemporarilyUnavailable"),
+            Trap::HidesTask => Reply::new(202, Value::Null).with("location", "/redfish/v1/Tasks/2"),
             _ => Reply::new(202, Value::Null).with("location", TASK),
         }
     }
@@ -184,6 +190,12 @@ impl Maintenance {
         bmc.done.push("Update".to_owned());
         match self.trap {
             Trap::Stages | Trap::RestartsByItself => self.stage(bmc),
+            Trap::FlashesDuringPost => {
+                bmc.put(TASK, json!({"TaskState": "Completed"}));
+                bmc.system()["PowerState"] = "Off".into();
+                bmc.next_state = Some(("On", Instant::now() + WORK));
+                self.ends_at = Some(Instant::now() + 7 * WORK);
+            }
             _ => self.begin(bmc),
         }
         self.starts_at = (self.trap == Trap::RestartsByItself).then(|| Instant::now() + WORK);
