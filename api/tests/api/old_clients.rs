@@ -20,6 +20,8 @@ async fn only_content_packs_lose_their_newer_fields() {
     let initrds = json!([{"name": "extra", "source": "artifact", "path": "vmlinuz"}]);
     let pack = json!({"name": "os", "version": "1.0.0",
         "declares": [{"name": "member", "purpose": {"text": "a member of"}}],
+        "workflows": [{"name": "update", "always": [{"power": "shutdown"}],
+            "steps": [{"firmware": {"artifact": "$image", "component": "bios", "version": "2"}}]}],
         "templates": [{"name": "config", "contents": "text"}],
         "tasks": [{"name": "join", "script": "true", "profile": "global", "locks_profile": true}],
         "bootenvs": [{"name": "os", "kernel": "vmlinuz", "installs": true, "named_initrds": initrds,
@@ -32,6 +34,8 @@ async fn only_content_packs_lose_their_newer_fields() {
 
     for (name, field, for_old, for_new) in [
         ("content", "purpose", 0, 1),
+        ("content", "firmware", 0, 1),
+        ("content", "shutdown", 0, 1),
         ("content", "locks_profile", 0, 1),
         ("content", "named_initrds", 0, 1),
         ("content", "final_file", 0, 1),

@@ -61,6 +61,19 @@ fn adapt_content(content: &mut Value) {
             remove(object, fields);
         }
     }
+    for workflow in items_of(content, "workflows") {
+        for list in ["steps", "always"] {
+            items_of(workflow, list).for_each(adapt_step);
+        }
+    }
+}
+
+/// A newer step stays as an empty one, so that a copy of its pack is refused and cannot run without it.
+fn adapt_step(step: &mut Value) {
+    remove(step, &["firmware"]);
+    if step["power"] == "shutdown" {
+        remove(step, &["power"]);
+    }
 }
 
 /// The site's own bootenvs stay whole, or an export would silently lose their fields.
