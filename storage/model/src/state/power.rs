@@ -129,7 +129,7 @@ impl State {
                 change,
                 batch,
             } => self.request_change(context, *machine, change, batch.as_ref())?,
-            PowerCommand::Note { by, note } => self.note_change(context, by, note)?,
+            PowerCommand::Note { by, note } => self.note_bmc_change(context, by, note)?,
             PowerCommand::ConfirmFlashEnded { machine } => {
                 self.confirm_flash_ended(context, *machine)?
             }

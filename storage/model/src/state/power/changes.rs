@@ -165,7 +165,7 @@ impl State {
         }
     }
 
-    pub(super) fn note_change(
+    pub(super) fn note_bmc_change(
         &mut self,
         context: Context<'_>,
         by: &Claimant,
