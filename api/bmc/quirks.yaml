@@ -12,6 +12,10 @@
 #   staged               words by which a task says that it waits for a restart of the machine
 #   cd_drive             a part of the path of the virtual drives that take a URL
 #   cd_target            the boot target of the virtual CD, if the system offers it; otherwise `Cd`
+#   event_logs           ids of hardware event logs, the best first; `SEL` and `EventLog` are tried after them
+#   spare_firmware       lower-case words in the id or the name of firmware that does not run
+#   part_health          the object of the system that has the health of its parts: its `path`, the `suffix` of members
+#                        that are plain words, and the members to `skip`
 #
 # What many vendors need is done for all: the order of attempts with ETags, the settings object, paths with and without
 # a slash at the end, sessions, redirects, pages, and reading the state after every answer. Also:
@@ -59,3 +63,27 @@
 - vendor: Supermicro
   source: openstack/sushy, resources/system/system.py
   cd_target: UsbCd
+- vendor: Dell
+  source: NVIDIA/libredfish, tests/mockups; each `Current-` is also listed as `Installed-`
+  spare_firmware: [previous-, current-, available-]
+  part_health: {path: /Oem/Dell/DellSystem, suffix: RollupStatus, skip: [RollupStatus, SystemHealthRollupStatus]}
+- vendor: Hp
+  source: HewlettPackard/ilo-redfish-emulator, mockups
+  event_logs: [IML]
+  spare_firmware: [redundant system]
+  part_health: {path: /Oem/Hpe/AggregateHealthStatus}
+- vendor: Lenovo
+  source: NVIDIA/libredfish, tests/mockups
+  event_logs: [PlatformLog, StandardLog]
+  spare_firmware: [backup, pending]
+- vendor: Supermicro
+  source: NVIDIA/libredfish, tests/mockups
+  event_logs: [Log1]
+  spare_firmware: [backup, golden, staging]
+- vendor: Ami
+  source: NVIDIA/libredfish, tests/mockups; it comes before Nvidia, because a DGX fits both
+  event_logs: [SEL]
+- vendor: Nvidia
+  source: NVIDIA/libredfish, tests/mockups
+  event_logs: [EventLog]
+  spare_firmware: [golden]

@@ -10,16 +10,8 @@ use super::{Redfish, linked, nonsense};
 use crate::hardware::{EVENTS_MAX, LogEntry};
 use crate::problem;
 
-/// The ids of hardware logs, the best first. Other logs have logins, POST codes or debug output.
-const SYSTEM_LOGS: &[&str] = &[
-    "IML",
-    "PlatformLog",
-    "StandardLog",
-    "EventLog",
-    "SEL",
-    "Log1",
-];
-const OTHER_LOGS: &[&str] = &["SEL", "EventLog", "Log1", "Logs"];
+/// The ids that many vendors give their hardware logs. Other logs have logins, POST codes or debug output.
+const COMMON_LOGS: [&str; 2] = ["SEL", "EventLog"];
 
 /// The most pages of a log. With the usual 50 entries each, that is more than BMCs keep.
 const PAGES_MAX: usize = 200;
@@ -76,40 +68,53 @@ impl Redfish {
         Ok(entries)
     }
 
-    /// The path of the entries of the system's log, or else of the manager's or the chassis'.
+    /// The path of the entries of a log with a known id: the system's, the manager's or the chassis'. Only then does
+    /// the type of a log count, because AMI's log of the BIOS also has the type `SEL`.
     async fn find_event_log(&mut self) -> Result<Option<String>, BmcProblem> {
+        let mut seen = Vec::new();
         let system = self.system.clone();
-        if let Some(log) = self.event_log_of(&system, SYSTEM_LOGS).await? {
+        if let Some(log) = self.known_log_of(&system, &mut seen).await? {
             return Ok(Some(log));
         }
         let manager = self.manager().await?;
-        if let Some(log) = self.event_log_of(&manager, OTHER_LOGS).await? {
+        if let Some(log) = self.known_log_of(&manager, &mut seen).await? {
             return Ok(Some(log));
         }
         let chassis = self.chassis().await?.into_iter().next();
         let chassis = self.client.content(chassis).await?;
-        self.event_log_of(&chassis, OTHER_LOGS).await
-    }
-
-    async fn event_log_of(
-        &mut self,
-        owner: &Value,
-        ids: &[&str],
-    ) -> Result<Option<String>, BmcProblem> {
-        let rank = |path: &str| {
-            ids.iter()
-                .position(|id| id.eq_ignore_ascii_case(last_segment(path)))
-        };
-        let mut paths = self.client.members(linked(&owner["LogServices"])).await?;
-        paths.sort_by_key(|path| rank(path).unwrap_or(usize::MAX));
-        for path in paths {
-            let is_known = rank(&path).is_some();
+        if let Some(log) = self.known_log_of(&chassis, &mut seen).await? {
+            return Ok(Some(log));
+        }
+        for path in seen {
             let service = self.client.content(Some(path)).await?;
             let entries = linked(&service["Entries"]);
-            if entries.is_some() && (is_known || service["LogEntryType"] == "SEL") {
+            if entries.is_some() && service["LogEntryType"] == "SEL" {
                 return Ok(entries);
             }
         }
+        Ok(None)
+    }
+
+    /// If `owner` has no log with a known id, its logs are added to `seen`.
+    async fn known_log_of(
+        &mut self,
+        owner: &Value,
+        seen: &mut Vec<String>,
+    ) -> Result<Option<String>, BmcProblem> {
+        let mut ids = self.quirks().await?.event_logs;
+        ids.extend(COMMON_LOGS.map(str::to_owned));
+        let paths = self.client.members(linked(&owner["LogServices"])).await?;
+        for id in ids {
+            let path = paths
+                .iter()
+                .find(|path| id.eq_ignore_ascii_case(last_segment(path)))
+                .cloned();
+            let service = self.client.content(path).await?;
+            if let Some(entries) = linked(&service["Entries"]) {
+                return Ok(Some(entries));
+            }
+        }
+        seen.extend(paths);
         Ok(None)
     }
 
@@ -153,7 +158,12 @@ impl Redfish {
         let message = ["Message", "MessageId", "Name"]
             .into_iter()
             .find_map(|name| text(&member[name]))?;
-        let message = without_secrets(message, std::slice::from_ref(&self.client.target.password));
+        let message = match text(&member["SensorType"]) {
+            // Some messages are only the bytes of an IPMI event.
+            Some(sensor) if message.starts_with("0x") => format!("{sensor}: {message}"),
+            _ => message.to_owned(),
+        };
+        let message = without_secrets(&message, std::slice::from_ref(&self.client.target.password));
         let plain = |character: char| {
             if character.is_ascii_graphic() {
                 character

@@ -1,30 +1,16 @@
 //! The health and the firmware versions of the system that was read last.
 
 use muster_model::{
-    BmcProblem, FirmwareInventory, FirmwareVersion, HealthLevel, HealthReport, printable,
+    BmcCause, BmcProblem, FirmwareInventory, FirmwareVersion, HealthLevel, HealthReport, printable,
 };
 use serde_json::Value;
 
+use super::quirks::{PartHealth, Quirks};
 use super::{Redfish, linked, links, nonsense};
 use crate::hardware::main_component;
 
 /// The most faults that are stored for a machine.
 const FAULTS_MAX: usize = 8;
-
-/// The objects in a system whose members have the health of its parts.
-const SUMMARIES: [&str; 3] = ["", "/Oem/Hpe/AggregateHealthStatus", "/Oem/Dell/DellSystem"];
-
-/// Words in the id or the name of an image that does not run. Dell lists each `Current-` also as `Installed-`.
-const SPARE_IMAGES: [&str; 8] = [
-    "previous-",
-    "current-",
-    "available-",
-    "backup",
-    "golden",
-    "staging",
-    "pending",
-    "redundant system",
-];
 
 pub(super) fn level_of(word: &str) -> Option<HealthLevel> {
     match word.to_ascii_lowercase().as_str() {
@@ -41,21 +27,27 @@ fn health_of(resource: &Value) -> Option<HealthLevel> {
     level("HealthRollup").max(level("Health"))
 }
 
-fn faults(system: &Value) -> Vec<String> {
-    let mut faults = Vec::new();
-    let summaries = SUMMARIES
-        .iter()
-        .filter_map(|place| system.pointer(place)?.as_object());
-    for (name, part) in summaries.flatten() {
-        let (name, level) = match name.strip_suffix("RollupStatus") {
-            // These two stand for the whole machine.
-            Some("" | "SystemHealth") => continue,
+fn faulty_parts(system: &Value, place: &PartHealth) -> Vec<String> {
+    let mut names = Vec::new();
+    let parts = system.pointer(&place.path).and_then(Value::as_object);
+    let suffix = place.suffix.as_deref();
+    for (key, part) in parts.into_iter().flatten() {
+        let (name, level) = match suffix.and_then(|suffix| key.strip_suffix(suffix)) {
             Some(name) => (name, part.as_str().and_then(level_of)),
-            None => (name.trim_end_matches("Summary"), health_of(part)),
+            None => (key.trim_end_matches("Summary"), health_of(part)),
         };
-        if level > Some(HealthLevel::Ok) {
-            faults.push(printable(name));
+        if level > Some(HealthLevel::Ok) && !place.skip.contains(key) {
+            names.push(printable(name));
         }
+    }
+    names
+}
+
+fn faults(system: &Value) -> Vec<String> {
+    let mut faults = faulty_parts(system, &PartHealth::default());
+    // Most polls do not read the service root.
+    if let Some(place) = Quirks::of(&Value::Null, system).part_health {
+        faults.extend(faulty_parts(system, &place));
     }
     let conditions = system["Status"]["Conditions"]
         .as_array()
@@ -82,16 +74,20 @@ pub(super) fn last_segment(path: &str) -> &str {
         .unwrap_or(path)
 }
 
-fn is_spare(name: &str) -> bool {
+fn is_spare(name: &str, quirks: &Quirks) -> bool {
     let name = name.to_ascii_lowercase();
-    SPARE_IMAGES.iter().any(|word| name.contains(word))
+    quirks
+        .spare_firmware
+        .iter()
+        .any(|word| name.contains(word.as_str()))
 }
 
-fn running_firmware(member: &Value) -> Option<FirmwareVersion> {
+fn running_firmware(member: &Value, quirks: &Quirks) -> Option<FirmwareVersion> {
     let id = text(&member["Id"])?;
     let name = text(&member["Name"]).unwrap_or_else(|| id.clone());
     let version = text(&member["Version"])?;
-    let runs = !is_spare(&id) && !is_spare(&name) && member["Status"]["State"] != "Absent";
+    let runs =
+        !is_spare(&id, quirks) && !is_spare(&name, quirks) && member["Status"]["State"] != "Absent";
     runs.then_some(FirmwareVersion { id, name, version })
 }
 
@@ -128,14 +124,21 @@ impl Redfish {
                 .components
                 .push(main_component(FirmwareVersion::BMC, &version));
         }
+        self.read_components(found).await
+    }
+
+    /// A component that cannot be read is reported at the end, so that it does not hide those after it.
+    async fn read_components(&mut self, found: &mut FirmwareInventory) -> Result<(), BmcProblem> {
+        let quirks = self.quirks().await?;
         let root = self.root().await?;
         let service = self.client.content(linked(&root["UpdateService"])).await?;
         let list =
             linked(&service["FirmwareInventory"]).or_else(|| linked(&service["SoftwareInventory"]));
         let mut paths = self.client.members(list).await?;
-        paths.retain(|path| !is_spare(last_segment(path)));
+        paths.retain(|path| !is_spare(last_segment(path), &quirks));
         // Another order must not count as a change.
         paths.sort();
+        let mut outcome = Ok(());
         for path in paths {
             let most = FirmwareInventory::COMPONENTS_MAX;
             if found.components.len() >= most {
@@ -143,10 +146,19 @@ impl Redfish {
                     "it lists more than {most} firmware components"
                 )));
             }
-            let member = self.client.content(Some(path)).await?;
-            let new = running_firmware(&member).filter(|new| found.version(&new.id).is_none());
+            let member = match self.client.content(Some(path)).await {
+                Err(problem)
+                    if problem.cause == BmcCause::Answer && self.client.busy_for.is_none() =>
+                {
+                    outcome = Err(problem);
+                    continue;
+                }
+                member => member?,
+            };
+            let new =
+                running_firmware(&member, &quirks).filter(|new| found.version(&new.id).is_none());
             found.components.extend(new);
         }
-        Ok(())
+        outcome
     }
 }

@@ -30,6 +30,24 @@ pub struct Quirks {
     pub cd_drive: Option<String>,
     /// The boot target of the virtual CD, where the system offers it.
     pub cd_target: Option<String>,
+    /// The ids of hardware event logs, the best first.
+    pub event_logs: Vec<String>,
+    /// Lower-case words in the id or the name of firmware that does not run.
+    pub spare_firmware: Vec<String>,
+    /// Where the system has the health of more parts.
+    pub part_health: Option<PartHealth>,
+}
+
+/// An object whose members have the health of parts. By default it is the system itself.
+#[derive(Clone, Debug, Default, Deserialize)]
+#[serde(deny_unknown_fields, default)]
+pub struct PartHealth {
+    /// A JSON pointer into the system.
+    pub path: String,
+    /// Members whose names end with this are plain words, and have no `Status`.
+    pub suffix: Option<String>,
+    /// Members that stand for the whole machine.
+    pub skip: Vec<String>,
 }
 
 /// By default, a request names UEFI if the machine is known to have it, and else repeats the mode of the controller.
@@ -79,6 +97,9 @@ impl Quirks {
                 staged: [sum.staged, it.staged].concat(),
                 cd_drive: sum.cd_drive.or(it.cd_drive),
                 cd_target: sum.cd_target.or(it.cd_target),
+                event_logs: [sum.event_logs, it.event_logs].concat(),
+                spare_firmware: [sum.spare_firmware, it.spare_firmware].concat(),
+                part_health: sum.part_health.or(it.part_health),
                 source: it.source,
                 ..sum
             })

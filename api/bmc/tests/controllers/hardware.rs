@@ -88,11 +88,12 @@ async fn an_entry_with_lists_a_false_date_and_a_password_is_shown_safely() {
 #[tokio::test(start_paused = true)]
 async fn firmware_leaves_out_backups_and_has_bios_and_bmc_without_a_licence() {
     let mut simulated = with_manager();
-    let members =
-        ["Installed-NIC", "Previous-NIC", "Backup_BMC"].map(|id| json!({"Id": id, "Version": "1"}));
+    let members = ["Installed-NIC", "Previous-NIC", "Current-NIC"]
+        .map(|id| json!({"Id": id, "Version": "1"}));
     let list = simulated.put_all("/firmware", members.to_vec());
     simulated.put("/update", json!({"FirmwareInventory": list}));
     simulated.at(ROOT)["UpdateService"] = link("/update");
+    simulated.system()["Manufacturer"] = "Dell Inc.".into();
     simulated.system()["BiosVersion"] = "1.8.2".into();
     let (bench, mut session) = open(simulated).await;
     let mut whole = FirmwareInventory::default();
@@ -133,4 +134,67 @@ async fn the_locator_is_found_on_the_system_or_the_chassis() {
             assert_eq!(bench.controller().at(path)[name], expected);
         }
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_broken_component_does_not_hide_the_others() {
+    let mut simulated = Simulated::plain();
+    let list = simulated.put_all(
+        "/firmware",
+        vec![json!("broken"), json!({"Id": "NIC", "Version": "1"})],
+    );
+    simulated.put("/update", json!({"FirmwareInventory": list}));
+    simulated.at(ROOT)["UpdateService"] = link("/update");
+    let (_bench, mut session) = open(simulated).await;
+    let mut found = FirmwareInventory::default();
+    session.read_firmware(&mut found).await.unwrap_err();
+    assert_eq!(found.version("NIC"), Some("1"));
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_hardware_log_of_each_vendor_is_chosen() {
+    for (vendor, system_log, expected) in [
+        ("HPE", "/own/IML", "system"),
+        ("Lenovo", "/own/PlatformLog", "system"),
+        ("Supermicro", "/own/Log1", "system"),
+        ("AMI", "/own/BIOS", "manager"),
+    ] {
+        let mut simulated = with_manager();
+        simulated.system()["Manufacturer"] = vendor.into();
+        simulated.system()["LogServices"] = link("/own");
+        simulated.put("/own", json!({"Members": [link(system_log)]}));
+        let entries = simulated.put_all("/entries", vec![json!({"Message": "system"})]);
+        simulated.put(
+            system_log,
+            json!({"LogEntryType": "SEL", "Entries": entries}),
+        );
+        simulated.put_all("/page/0", vec![json!({"Message": "manager"})]);
+        let (_bench, mut session) = open(simulated).await;
+        let events = session.events().await.unwrap();
+        assert_eq!(events[0].message, expected, "{vendor}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn faulty_parts_are_found_in_the_summaries_of_vendors() {
+    for oem in [
+        json!({"Dell": {"DellSystem": {"FanRollupStatus": "Error", "SystemHealthRollupStatus": "Error"}}}),
+        json!({"Hpe": {"AggregateHealthStatus": {"Fan": {"Status": {"Health": "Critical"}}}}}),
+    ] {
+        let mut simulated = Simulated::plain();
+        simulated.system()["Status"] = json!({"Health": "Critical"});
+        simulated.system()["Oem"] = oem.clone();
+        let (_bench, session) = open(simulated).await;
+        assert_eq!(session.health().unwrap().faults, ["Fan"], "{oem}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_event_of_raw_bytes_names_its_sensor() {
+    let mut simulated = with_manager();
+    let entry = json!({"Message": "0x07FFFF", "SensorType": "Processor"});
+    simulated.put_all("/page/0", vec![entry]);
+    let (_bench, mut session) = open(simulated).await;
+    let events = session.events().await.unwrap();
+    assert_eq!(events[0].message, "Processor: 0x07FFFF");
 }
