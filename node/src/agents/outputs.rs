@@ -107,6 +107,12 @@ fn keep_connection(bmc: &mut Bmc, known: &Bmc) {
     if new.host == old.host || (is_ipv4(&new.host) && !is_ipv4(&old.host)) {
         bmc.address.clone_from(&known.address);
         bmc.protocol = known.protocol;
+    } else if is_ipv4(&new.host)
+        && let (BmcHost::Name(from), BmcHost::Name(to)) = (&old.host, &new.host)
+    {
+        // The port and the path of the system stay.
+        bmc.address = known.address.replacen(from.as_str(), to, 1);
+        bmc.protocol = known.protocol;
     } else {
         bmc.protocol = old.protocol;
     }
@@ -219,7 +225,12 @@ mod tests {
                 Redfish,
             ),
             ("https://bmc1", "10.0.0.5", "https://bmc1", Redfish),
-            ("https://10.0.0.4", "10.0.0.5", "10.0.0.5", Redfish),
+            (
+                "https://10.0.0.4:8443/redfish/v1/Systems/2",
+                "10.0.0.5",
+                "https://10.0.0.5:8443/redfish/v1/Systems/2",
+                Redfish,
+            ),
             ("https://bmc1", "ipmi://10.0.0.5", "ipmi://10.0.0.5", Ipmi),
         ] {
             let known = Bmc {
