@@ -7,7 +7,7 @@ use muster_api::Shared;
 use muster_api::controllers::hardware::store_health;
 use muster_raft::Cluster;
 use muster_storage::State;
-use muster_storage::model::{BmcProblem, HealthReading, Machine, Revision};
+use muster_storage::model::{BmcCause, BmcProblem, HealthReading, Machine, Revision};
 use tokio::task::JoinSet;
 use tokio::time::Instant;
 use uuid::Uuid;
@@ -85,7 +85,10 @@ impl FirmwarePolls {
                 && let Some(last) = self.last.get_mut(&reading.machine)
             {
                 tracing::debug!(machine = %reading.machine, %failure, "cannot read all firmware versions");
-                last.valid_until = now + AFTER_FAILURE;
+                // A missing licence or a broken component would be the same in an hour.
+                if reading.firmware.is_none() || failure.cause == BmcCause::Unreachable {
+                    last.valid_until = now + AFTER_FAILURE;
+                }
             }
             self.unstored.insert(reading.machine, reading);
         }
