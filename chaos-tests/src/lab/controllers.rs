@@ -1,6 +1,7 @@
 //! Management controllers for the machines of a lab: simulated ones by the thousand, and two emulators of others.
 
 pub mod emulators;
+mod hardware;
 mod maintenance;
 mod redfish;
 
@@ -21,6 +22,7 @@ use tokio::runtime::Runtime;
 use tokio_rustls::TlsAcceptor;
 
 use crate::lab::{Host, Lab};
+pub use hardware::Hardware;
 pub use maintenance::Maintenance;
 
 /// The login of all controllers.
@@ -142,6 +144,8 @@ pub struct Controller {
     was_busy: bool,
     /// Its BIOS and its firmware.
     pub maintenance: Maintenance,
+    /// What it reports of its hardware.
+    pub hardware: Hardware,
 }
 
 /// Simulated Redfish controllers. They answer until this is dropped.

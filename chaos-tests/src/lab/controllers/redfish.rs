@@ -47,6 +47,9 @@ impl Controller {
             (Make::Supermicro, "/1/") => "/1",
             (_, path) => path,
         };
+        if let Some(resource) = self.hardware.answer(head.method.as_str(), path, body) {
+            return (200, resource);
+        }
         if let Some(answer) = self.maintain(head.method.as_str(), path, body) {
             return answer;
         }
@@ -96,6 +99,11 @@ impl Controller {
             "Manufacturer": self.vendor(),
             "SerialNumber": serial,
             "SKU": sku,
+            "Model": "R1",
+            "BiosVersion": self.hardware.bios_version,
+            "Status": {"Health": self.hardware.status},
+            "LocationIndicatorActive": self.hardware.is_lit,
+            "LogServices": link("/1/Logs"),
             "Bios": link("/1/Bios"),
             "PowerState": if self.is_on { "On" } else { "Off" },
             "EthernetInterfaces": link("/1/Cards"),

@@ -2,6 +2,7 @@
 
 mod changes;
 mod emulators;
+mod health;
 mod load;
 mod passwords;
 mod quirks;
