@@ -9,11 +9,12 @@ mod terminal;
 mod upkeep;
 mod vendors;
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
 
 use muster_raft::Cluster;
+use muster_storage::model::NodeId;
 use muster_storage::state::PAUSED;
 use muster_types::consoles::{ConsoleInput, ConsoleQuery, SerialConsole};
 use muster_types::values::to_json;
@@ -68,6 +69,10 @@ pub(crate) enum ConsoleRequest {
     Copies {
         after: u64,
     },
+    /// Any node answers this.
+    Missing {
+        known: HashSet<ConsoleId>,
+    },
     Problems,
 }
 
@@ -83,15 +88,20 @@ impl Consoles {
 
     /// Answers a [`Question::Console`].
     pub async fn answer(&self, request: Value) -> Result<Value, String> {
-        if !self.is_in_charge() {
+        let request: ConsoleRequest =
+            serde_json::from_value(request).map_err(|error| error.to_string())?;
+        if !self.is_in_charge() && !matches!(request, ConsoleRequest::Missing { .. }) {
             return Err("it is not the leader".to_owned());
         }
-        let request = serde_json::from_value(request).map_err(|error| error.to_string())?;
         Ok(match request {
             ConsoleRequest::Read { id, query } => to_json(&self.read(id, query).await),
             ConsoleRequest::Write { id, user, input } => to_json(&self.write(id, user, input)),
             ConsoleRequest::Copies { after } => {
                 let copies = self.recordings.lock().copies(after);
+                to_json(&copies)
+            }
+            ConsoleRequest::Missing { known } => {
+                let copies = self.recordings.lock().missing(&known);
                 to_json(&copies)
             }
             ConsoleRequest::Problems => to_json(&self.problems()),
@@ -239,8 +249,16 @@ pub async fn problems(cluster: &Cluster) -> Vec<(String, String)> {
 }
 
 async fn ask_leader<T: DeserializeOwned>(cluster: &Cluster, request: ConsoleRequest) -> Option<T> {
+    ask_node(cluster, cluster.leader()?, request).await
+}
+
+async fn ask_node<T: DeserializeOwned>(
+    cluster: &Cluster,
+    node: NodeId,
+    request: ConsoleRequest,
+) -> Option<T> {
     let request = to_json(&request);
     let question = serde_json::to_vec(&Question::Console { request }).ok()?;
-    let answer = timeout(LEADER_WAIT, cluster.ask(cluster.leader()?, question.into())).await;
+    let answer = timeout(LEADER_WAIT, cluster.ask(node, question.into())).await;
     serde_json::from_slice(&answer.ok()?.ok()?).ok()
 }

@@ -1,6 +1,6 @@
 //! The recorded consoles, in the memory of each node. A recording belongs to one tenancy of its machine.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 
 use muster_storage::{Revision, State};
 use serde::{Deserialize, Serialize};
@@ -8,8 +8,8 @@ use uuid::Uuid;
 
 use super::terminal::{Terminal, TerminalCopy};
 
-/// Beyond this, the recording that has not changed for the longest time is dropped.
-const RECORDINGS_MAX: usize = 512;
+/// Beyond this, a recording is dropped for each new one.
+pub const RECORDINGS_MAX: usize = 512;
 
 /// The most recordings in one message between nodes.
 pub const COPIES_MAX: usize = 8;
@@ -42,15 +42,35 @@ pub struct Recording {
     pub version: u64,
     /// Whether a node has the console open, or had when it died. Only then may the next leader evict its user.
     pub is_held: bool,
+    /// Whether the last install of its machine has failed.
+    pub has_failed: bool,
+}
+
+impl Recording {
+    /// Open consoles matter most, then failed installs, then recent output.
+    fn priority(&self) -> (bool, bool, u64) {
+        (self.is_held, self.has_failed, self.version)
+    }
+
+    fn copy(&self, id: ConsoleId) -> RecordingCopy {
+        RecordingCopy {
+            version: self.version,
+            id,
+            terminal: self.terminal.copy(),
+            is_held: self.is_held,
+            has_failed: self.has_failed,
+        }
+    }
 }
 
 /// A recording as it is sent to another node.
 #[derive(Serialize, Deserialize)]
 pub struct RecordingCopy {
     pub version: u64,
-    id: ConsoleId,
+    pub id: ConsoleId,
     terminal: TerminalCopy,
     is_held: bool,
+    has_failed: bool,
 }
 
 #[derive(Default)]
@@ -63,14 +83,15 @@ impl Recordings {
     /// A recording, to change it. It is created if there is none.
     pub fn change(&mut self, id: ConsoleId) -> &mut Recording {
         if self.all.len() >= RECORDINGS_MAX && !self.all.contains_key(&id) {
-            let oldest = self.all.values().map(|recording| recording.version).min();
+            let lowest = self.all.values().map(Recording::priority).min();
             self.all
-                .retain(|_, recording| Some(recording.version) != oldest);
+                .retain(|_, recording| Some(recording.priority()) != lowest);
         }
         let recording = self.all.entry(id).or_insert_with(|| Recording {
             terminal: Terminal::new(TerminalCopy::default()),
             version: 0,
             is_held: false,
+            has_failed: false,
         });
         self.version += 1;
         recording.version = self.version;
@@ -98,18 +119,54 @@ impl Recordings {
         let copies = changed
             .into_iter()
             .take(COPIES_MAX)
-            .map(|(id, recording)| RecordingCopy {
-                version: recording.version,
-                id: *id,
-                terminal: recording.terminal.copy(),
-                is_held: recording.is_held,
-            });
+            .map(|(id, recording)| recording.copy(*id));
         copies.collect()
+    }
+
+    /// The most important recordings that another node lacks.
+    pub fn missing(&self, known: &HashSet<ConsoleId>) -> Vec<RecordingCopy> {
+        let mut missing = Vec::from_iter(self.all.iter().filter(|(id, _)| !known.contains(*id)));
+        missing.sort_by_key(|(_, recording)| recording.priority());
+        let first = missing.into_iter().rev().take(COPIES_MAX);
+        first.map(|(id, recording)| recording.copy(*id)).collect()
     }
 
     pub fn adopt(&mut self, copy: RecordingCopy) {
         let recording = self.change(copy.id);
         recording.terminal = Terminal::new(copy.terminal);
         recording.is_held = copy.is_held;
+        recording.has_failed = copy.has_failed;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn id(number: u128) -> ConsoleId {
+        ConsoleId {
+            machine: Uuid::from_u128(number),
+            tenancy: None,
+        }
+    }
+
+    #[test]
+    fn a_failed_install_and_a_silent_one_outlast_2000_others_and_are_copied_first() {
+        let mut leader = Recordings::default();
+        leader.change(id(0)).terminal.print(b"no disk");
+        leader.change(id(0)).has_failed = true;
+        leader.change(id(1)).is_held = true;
+        for number in 2..2002 {
+            leader.change(id(number));
+        }
+        assert_eq!(leader.all.len(), RECORDINGS_MAX);
+
+        let mut restarted = Recordings::default();
+        for copy in leader.missing(&HashSet::from([id(2001)])) {
+            restarted.adopt(copy);
+        }
+        assert_eq!(restarted.change(id(0)).terminal.log(), "no disk");
+        assert!(restarted.is_held(id(1)));
+        assert!(!restarted.all.contains_key(&id(2001)));
     }
 }

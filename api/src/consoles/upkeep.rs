@@ -1,14 +1,15 @@
 //! What happens to consoles without a request: recording installs, closing, forgetting, and copying from the leader.
 
+use std::collections::HashSet;
 use std::time::Duration;
 
 use muster_storage::State;
-use muster_storage::model::InstallPhase;
+use muster_storage::model::{InstallPhase, NodeId};
 use tokio::time::{Instant, sleep};
 
 use super::connection::CONNECTED;
-use super::recordings::{COPIES_MAX, ConsoleId, RecordingCopy};
-use super::{ConsoleRequest, Consoles, ask_leader};
+use super::recordings::{COPIES_MAX, ConsoleId, RECORDINGS_MAX, RecordingCopy};
+use super::{ConsoleRequest, Consoles, ask_leader, ask_node};
 
 const TICK: Duration = Duration::from_secs(1);
 
@@ -24,7 +25,7 @@ const INSTALLS_MAX: usize = 200;
 impl Consoles {
     /// Never returns.
     pub(crate) async fn run(&self) {
-        tokio::join!(self.supervise(), self.copy_from_leader());
+        tokio::join!(self.supervise(), self.copy_from_leader(), self.catch_up());
     }
 
     async fn supervise(&self) {
@@ -42,6 +43,7 @@ impl Consoles {
             }
             let ids = Vec::from_iter(self.recordings.lock().all.keys().copied());
             for id in ids {
+                self.note_failure(id);
                 let is_open = self.connections.lock().contains_key(&id);
                 if self.cluster.read(|state| id.is_past(state)) {
                     self.recordings.lock().all.remove(&id);
@@ -49,6 +51,15 @@ impl Consoles {
                     self.recordings.lock().release(id);
                 }
             }
+        }
+    }
+
+    fn note_failure(&self, id: ConsoleId) {
+        let phase = self
+            .cluster
+            .read(|state| state.install(id.machine).map(|install| install.phase));
+        if let Some(recording) = self.recordings.lock().all.get_mut(&id) {
+            recording.has_failed = phase == Some(InstallPhase::Failed);
         }
     }
 
@@ -72,6 +83,53 @@ impl Consoles {
         metrics::gauge!(CONNECTED).set(f64::from(connected));
     }
 
+    /// After a start and after each election, fetches what this node lacks from all others. In a rolling restart the
+    /// next node stops soon, and the new leader may be one that has just started.
+    async fn catch_up(&self) {
+        let mut leader = None;
+        loop {
+            sleep(TICK / 4).await;
+            if leader == self.cluster.leader() || !self.has_bmcs() {
+                continue;
+            }
+            leader = self.cluster.leader();
+            let mut others = self
+                .cluster
+                .read(|state| Vec::from_iter(state.members().map(|member| member.id)));
+            others.retain(|node| *node != self.cluster.node_id());
+            others.sort_by_key(|node| Some(*node) != leader);
+            for node in others {
+                self.fetch_missing(node).await;
+            }
+        }
+    }
+
+    async fn fetch_missing(&self, node: NodeId) {
+        let mut known: HashSet<ConsoleId> = self.recordings.lock().all.keys().copied().collect();
+        for _ in 0..RECORDINGS_MAX / COPIES_MAX {
+            let request = ConsoleRequest::Missing {
+                known: known.clone(),
+            };
+            let copies: Vec<RecordingCopy> = ask_node(&self.cluster, node, request)
+                .await
+                .unwrap_or_default();
+            if copies.is_empty() {
+                return;
+            }
+            for copy in copies {
+                known.insert(copy.id);
+                let mut recordings = self.recordings.lock();
+                if !recordings.all.contains_key(&copy.id) {
+                    recordings.adopt(copy);
+                }
+            }
+        }
+    }
+
+    fn has_bmcs(&self) -> bool {
+        self.cluster.read(|state| state.powers().next().is_some())
+    }
+
     async fn copy_from_leader(&self) {
         let (mut source, mut after, mut is_behind) = (None, 0, false);
         loop {
@@ -80,9 +138,7 @@ impl Consoles {
             if source != self.cluster.leader() {
                 (source, after) = (self.cluster.leader(), 0);
             }
-            if self.cluster.is_leader()
-                || self.cluster.read(|state| state.powers().next().is_none())
-            {
+            if self.cluster.is_leader() || !self.has_bmcs() {
                 continue;
             }
             let request = ConsoleRequest::Copies { after };
