@@ -9,7 +9,7 @@ Requires: gnupg2
 Requires(post): systemd, coreutils, sed
 Requires(preun): systemd
 Recommends: ipxe-bootimgs-x86
-Suggests: openssh-clients
+Recommends: openssh-clients
 # The scripts in /usr/share/muster would add their interpreters and tools.
 %global __requires_exclude_from ^/usr/share/
 # The files are final: nothing is to be stripped, compressed or split off.

@@ -101,6 +101,20 @@ mod tests {
     }
 
     #[test]
+    fn the_prompts_of_old_and_new_bmcs_are_known() {
+        for (vendor, output) in [
+            ("dell", "\r\n/admin1-> "),
+            ("dell", "\r\nracadm>>"),
+            ("hpe", "\r\n</>hpiLO-> "),
+            ("hpe", "\r\n</>hpeiLO-> "),
+            ("supermicro", "/system1/sol1\r\n\r\n-> "),
+        ] {
+            let mut guard = ShellGuard::new(Vendor::named(vendor).unwrap());
+            assert!(guard.sees_prompt(output.as_bytes()), "{output:?}");
+        }
+    }
+
+    #[test]
     fn a_prompt_is_seen_across_packets_at_the_start_of_a_line() {
         let mut guard = ShellGuard::new(Vendor::named("lenovo").unwrap());
         assert!(!guard.sees_prompt(b"# <file system>\r\nsys"));

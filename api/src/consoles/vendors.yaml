@@ -5,14 +5,16 @@
 #   escapes    keys that lead back to the shell; they never reach the BMC
 
 # Dell, HPE and Lenovo: NVIDIA's infra-controller, ssh-console.
+# Older iDRACs have the second prompt. Published transcripts show this command at both.
 dell:
   port: 22
   prompts: ["\nracadm>>", "\n/admin1->"]
-  commands: [connect com2]
+  commands: [console com2]
   escapes: ["\x1c"]
+# The second prompt is that of iLO 7. ESC Q makes a BMC release the serial port (MS-VUVP 2.2.1).
 hpe:
   port: 22
-  prompts: ["\n</>hpiLO->"]
+  prompts: ["\n</>hpiLO->", "\n</>hpeiLO->"]
   commands: [vsp]
   escapes: ["\e(", "\eQ"]
 lenovo:
@@ -20,7 +22,7 @@ lenovo:
   prompts: ["\nsystem>"]
   commands: [console 1]
   escapes: ["\e("]
-# The commands are those that its Redfish service names.
+# The commands and the escape are those that its Redfish service names.
 supermicro:
   port: 22
   prompts: ["\n-> "]
