@@ -11,6 +11,8 @@ export const controllerOf = (name: string) => `https://${HOST}:${PORT}/redfish/v
 /** The machines that are on, and those whose controller is too busy to switch them. */
 export const running = new Set<string>();
 export const busy = new Set<string>();
+/** The machines whose health is critical. */
+export const faulty = new Set<string>();
 const boots = new Map<string, object>();
 
 createServer({ key: KEY_PAIR, cert: CERTIFICATE }, async (request, answer) => {
@@ -20,12 +22,15 @@ createServer({ key: KEY_PAIR, cert: CERTIFICATE }, async (request, answer) => {
     answer.writeHead(status, { 'content-type': 'application/json' }).end(JSON.stringify(body));
   if (!name) return send({ RedfishVersion: '1.6.0' });
   if (request.headers.authorization !== `Basic ${btoa(`root:${BMC_PASSWORD}`)}`) return send({}, 401);
+  if (request.url?.endsWith('/Bios')) return send({ Attributes: { BootMode: 'Uefi', Sriov: 'Disabled' } });
   if (ResetType && busy.has(name)) return send({}, 503);
   if (ResetType) running[ResetType === 'ForceOff' ? 'delete' : 'add'](name);
   if (Boot) boots.set(name, Boot);
   send({
     PowerState: running.has(name) ? 'On' : 'Off',
     SerialNumber: `SN-${name}`,
+    Status: { Health: faulty.has(name) ? 'Critical' : 'OK' },
+    Bios: { '@odata.id': `/redfish/v1/Systems/${name}/Bios` },
     Boot: boots.get(name),
     Actions: { '#ComputerSystem.Reset': {} },
   });

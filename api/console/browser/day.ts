@@ -12,6 +12,7 @@ const PARTS: Record<string, () => Promise<{ chapters: Chapter[] }>> = {
   why: () => import('./day/why'),
   forms: () => import('./day/forms'),
   claims: () => import('./day/claims'),
+  hardware: () => import('./day/hardware'),
   'first-hour': () => import('./day/first-hour'),
   site: () => import('./day/site'),
 };

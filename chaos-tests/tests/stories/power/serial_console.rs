@@ -2,20 +2,20 @@
 
 use std::fs::{self, File};
 use std::io::{Read as _, Write as _};
-use std::net::TcpStream;
+use std::net::{Ipv4Addr, TcpStream};
 use std::path::PathBuf;
-use std::process::Child;
+use std::process::{Child, Stdio};
 
 use anyhow::{Context, Result, ensure};
 use muster_chaos::lab::cluster::Cluster;
-use muster_chaos::lab::controllers::PASSWORD;
 use muster_chaos::lab::controllers::emulators::Emulator;
+use muster_chaos::lab::controllers::{PASSWORD, USER};
 use muster_chaos::lab::machine::{Firmware, Machine};
 use muster_chaos::lab::{content, payload, wait_until};
 use serde_json::Value;
 
 use super::{bmc_set, fails_with, found, machines};
-use crate::{BOOT, MAC, TIMEOUT, with_logs};
+use crate::{BOOT, MAC, TIMEOUT, curl, with_logs};
 
 const GAP: &str = "[muster: gap";
 
@@ -92,6 +92,96 @@ fn ipmi_sim_is_recorded_and_typed_on_and_the_next_tenant_sees_nothing() -> Resul
     })
 }
 
+const REPORTING_INSTALLER: &str = "\
+kind: bootenv
+name: installer
+kernel: kernel
+kernel_args: 'url={{ machine.url }} token={{ machine.token }}'
+installs: true
+---
+kind: reservation
+address: 10.77.0.50
+machine: m1
+";
+
+/// Reads the boot script and reports an error, as an installer would.
+fn fail_the_install(cluster: &Cluster) -> Result<()> {
+    let host = cluster
+        .lab()
+        .host("m1", Some(Ipv4Addr::new(10, 77, 0, 50)))?;
+    let url = format!("{}/boot.ipxe?mac={MAC}", cluster.node(0).boot_url());
+    let script = curl(&host, &[&url])?;
+    let argument = |name: &str| {
+        let mut words = script.split_whitespace();
+        let value = words.find_map(|word| word.strip_prefix(name));
+        value.with_context(|| format!("no {name} in {script}"))
+    };
+    let url = format!("{}/report?status=failed", argument("url=")?);
+    let bearer = format!("Authorization: Bearer {}", argument("token=")?);
+    curl(&host, &["--header", &bearer, "--data", "error", &url]).map(drop)
+}
+
+#[test]
+#[ignore = "needs the lab"]
+fn a_failed_install_shows_its_last_screen_also_after_a_rolling_restart() -> Result<()> {
+    with_bmc(3, |cluster, emulator| {
+        cluster.transfer(2)?;
+        cluster.apply(&format!("{}---\n{REPORTING_INSTALLER}", content::SUBNET))?;
+        record_an_install(cluster)?;
+        let mut port = emulator.serial_port()?;
+        wait_for_log(cluster, "[muster: connected")?;
+        port.write_all(b"No root file system")?;
+        wait_for_log(cluster, "No root file system")?;
+        fail_the_install(cluster)?;
+        let shows_the_screen = || {
+            wait_until("the last screen in the report", TIMEOUT, || {
+                let report = machines(cluster, "report m1 -o table")?;
+                ensure!(report.stderr.contains("No root file system"), "{report:?}");
+                Ok(Some(()))
+            })
+        };
+        shows_the_screen()?;
+        for (index, node) in cluster.nodes().iter().enumerate() {
+            node.stop(TIMEOUT)?;
+            node.start()?;
+            cluster.wait_settled(TIMEOUT)?;
+            cluster.transfer(index)?;
+            shows_the_screen()?;
+        }
+        Ok(())
+    })
+}
+
+#[test]
+#[ignore = "needs the lab"]
+fn ipmitool_keeps_the_console_until_a_user_takes_it_over() -> Result<()> {
+    with_bmc(1, |cluster, emulator| {
+        let output = cluster.lab().dir().join("ipmitool.log");
+        let mut command = emulator.host.command("ipmitool");
+        command.args(["-I", "lanplus", "-C", "3", "-H", &emulator.address]);
+        command.args(["-U", USER, "-P", PASSWORD, "sol", "activate"]);
+        command.stdin(Stdio::piped()).stdout(File::create(&output)?);
+        let _ipmitool = Process(command.spawn()?);
+        let mut port = emulator.serial_port()?;
+        wait_until("ipmitool to have the console", TIMEOUT, || {
+            port.write_all(b"before\r\n")?;
+            Ok(fs::read_to_string(&output)?
+                .contains("before")
+                .then_some(()))
+        })?;
+
+        record_an_install(cluster)?;
+        wait_until("the recording to be refused", TIMEOUT, || {
+            fails_with(&machines(cluster, "console m1 --log")?, "--take-over").map(Some)
+        })?;
+        cluster
+            .cli(&["machines", "console", "m1", "--take-over"])?
+            .ok()?;
+        port.write_all(b"taken over")?;
+        wait_for_log(cluster, "taken over").map(drop)
+    })
+}
+
 /// Copies what the machine prints to the BMC's serial port, until the console's log has a text.
 fn relay_until(
     cluster: &Cluster,
@@ -142,7 +232,7 @@ fn a_real_boot_is_shown_while_the_leader_is_killed() -> Result<()> {
 
 /// `ssh_bmc.py` beside `ipmi_sim`.
 struct SshServer {
-    child: Child,
+    _process: Process,
     log: PathBuf,
 }
 
@@ -161,7 +251,10 @@ impl SshServer {
             ])
             .stdout(File::create(&log)?)
             .spawn()?;
-        let server = Self { child, log };
+        let server = Self {
+            _process: Process(child),
+            log,
+        };
         wait_until("the SSH server", BOOT, || {
             Ok(server.has_printed("ready")?.then_some(()))
         })?;
@@ -173,10 +266,13 @@ impl SshServer {
     }
 }
 
-impl Drop for SshServer {
+/// A program that ends with its story.
+struct Process(Child);
+
+impl Drop for Process {
     fn drop(&mut self) {
-        let _ = self.child.kill();
-        let _ = self.child.wait();
+        let _ = self.0.kill();
+        let _ = self.0.wait();
     }
 }
 
