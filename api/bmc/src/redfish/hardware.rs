@@ -112,6 +112,15 @@ impl Redfish {
     }
 
     pub async fn read_firmware(&mut self, found: &mut FirmwareInventory) -> Result<(), BmcProblem> {
+        self.read_main_firmware(found).await?;
+        self.read_listed_firmware(found).await
+    }
+
+    /// Adds the versions of the BIOS and the BMC.
+    pub(super) async fn read_main_firmware(
+        &mut self,
+        found: &mut FirmwareInventory,
+    ) -> Result<(), BmcProblem> {
         found.model = text(&self.system["Model"]);
         if let Some(version) = text(&self.system["BiosVersion"]) {
             found
@@ -130,6 +139,14 @@ impl Redfish {
     /// A component that cannot be read is reported at the end, so that it does not hide those after it.
     async fn read_components(&mut self, found: &mut FirmwareInventory) -> Result<(), BmcProblem> {
         let quirks = self.quirks().await?;
+        Ok(())
+    }
+
+    /// Adds the firmware inventory, with one request for each component.
+    pub(super) async fn read_listed_firmware(
+        &mut self,
+        found: &mut FirmwareInventory,
+    ) -> Result<(), BmcProblem> {
         let root = self.root().await?;
         let service = self.client.content(linked(&root["UpdateService"])).await?;
         let list =

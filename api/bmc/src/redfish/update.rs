@@ -35,7 +35,10 @@ impl Flasher for Redfish {
     /// Several parts can have one name, such as two equal NICs. They have one version only if all agree.
     async fn version(&mut self, component: &str) -> Result<Option<String>, BmcProblem> {
         let mut inventory = FirmwareInventory::default();
-        let read = self.read_firmware(&mut inventory).await;
+        let mut read = self.read_main_firmware(&mut inventory).await;
+        if read.is_ok() && inventory.version(component).is_none() {
+            read = self.read_listed_firmware(&mut inventory).await;
+        }
         let mut parts = inventory.components;
         // The rest of the list may need a licence.
         if let Some(part) = parts.iter().find(|part| part.id == component) {
