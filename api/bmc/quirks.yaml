@@ -10,6 +10,7 @@
 #   settings             the path of the settings object, if the controller does not name it
 #   reset_by_cycle_secs  a reset hangs the machine, so it is switched off for this long instead
 #   staged               words by which a task says that it waits for a restart of the machine
+#   post_state           the vendor's property for the POST: its `path`, and its values `running` and `finished`
 #   cd_drive             a part of the path of the virtual drives that take a URL
 #   cd_target            the boot target of the virtual CD, if the system offers it; otherwise `Cd`
 #   event_logs           ids of hardware event logs, the best first; `SEL` and `EventLog` are tried after them
@@ -70,6 +71,7 @@
 - vendor: Hp
   source: HewlettPackard/ilo-redfish-emulator, mockups
   event_logs: [IML]
+  post_state: {path: /Oem/Hpe/PostState, running: InPost, finished: FinishedPost}
   spare_firmware: [redundant system]
   part_health: {path: /Oem/Hpe/AggregateHealthStatus}
 - vendor: Lenovo

@@ -119,7 +119,7 @@ impl Controllers {
             {
                 return Err(problem.clone());
             }
-            let mut target = target(cluster, machine)?;
+            let mut target = target(cluster, machine)?.for_poll();
             target.take_shortcuts(shortcuts.take().unwrap_or_default());
             let (mut session, at) = (Session::new(target), cluster.now());
             let status = timeout_at(end, session.status()).await;

@@ -34,7 +34,7 @@ const ENDING: Duration = Duration::from_secs(180);
 /// A run in which fewer orders are done has not tried enough.
 const DONE_MIN: u64 = 10;
 
-/// The machines that get firmware updates instead of other orders.
+/// The machines that get firmware updates. They get other orders only while a flash may run.
 const UPDATED: u8 = 8;
 /// The artifact of all updates.
 const IMAGE: &str = "bios.bin";
@@ -142,7 +142,13 @@ impl Orders {
             let life = world.any_life();
             let is_open =
                 |state: &State| state.power(machine).and_then(Power::open_order).is_some();
-            let life = life.filter(|it| !it.cluster.read(is_open));
+            let may_flash =
+                |state: &State| state.power(machine).is_some_and(|power| power.may_flash);
+            let competes = world.mutant.is_none()
+                && life
+                    .as_ref()
+                    .is_some_and(|life| life.cluster.read(may_flash));
+            let life = life.filter(|life| competes || !life.cluster.read(is_open));
             if let Some((life, action)) =
                 life.zip(chance.pick(&[On, Off, Cycle, Netboot, Reset, Reset]))
             {
@@ -151,7 +157,10 @@ impl Orders {
                     action,
                     batch: None,
                 };
-                let order = match gets_updates {
+                if competes {
+                    world.oracle.count("power orders during a flash", 1);
+                }
+                let order = match gets_updates && !competes {
                     true => life.cluster.read(|state| next_update(state, machine)),
                     false => order.into(),
                 };
@@ -258,7 +267,7 @@ fn next_update(state: &State, machine: Uuid) -> Command {
     }
     let update = FirmwareUpdate {
         artifact: IMAGE.to_owned(),
-        component: "bmc".to_owned(),
+        component: "bios".to_owned(),
         version: state.revision().to_string(),
     };
     PowerCommand::Change {

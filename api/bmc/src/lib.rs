@@ -25,6 +25,12 @@ const CONNECT: Duration = Duration::from_secs(5);
 /// The pause before a login that has worked is tried a second time. There is no third: controllers lock users out.
 const LOGIN_PAUSE: Duration = Duration::from_secs(5);
 
+/// The longest answer, in bytes. HPE's registries of BIOS attributes have more than 1 MiB.
+const ANSWER_MAX: usize = 8 << 20;
+
+/// The same for polls, of which a thousand can run at a time.
+const POLL_ANSWER_MAX: usize = 1 << 20;
+
 /// What became of the last login.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Login {
@@ -55,6 +61,7 @@ pub struct Target {
     /// The serial that it said first.
     recorded_serial: Option<String>,
     shortcuts: Shortcuts,
+    answer_max: usize,
 }
 
 impl Target {
@@ -85,11 +92,21 @@ impl Target {
             certificate: bmc.certificate,
             login: Login::Untried,
             recorded_serial: None,
+            answer_max: ANSWER_MAX,
             shortcuts: Shortcuts {
                 system: place.system,
                 needs_session: false,
             },
         })
+    }
+
+    /// The same target with a lower limit for answers, for reading only the status.
+    #[must_use]
+    pub fn for_poll(self) -> Self {
+        Self {
+            answer_max: POLL_ANSWER_MAX,
+            ..self
+        }
     }
 
     /// The host name or IP address of the BMC.

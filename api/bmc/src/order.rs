@@ -17,7 +17,7 @@ pub(crate) use changes::{Configurable, Setting, configure};
 pub use controller::{
     Controller, Fence, Firmware, NoTurn, NotSet, Notes, Permit, Status, TaskState, Unsent,
 };
-pub use update::{Flasher, Patience, update_firmware};
+pub use update::{BootProgress, BootStage, Flasher, Patience, update_firmware};
 
 /// How long a machine may take to reach a state.
 const SETTLE: Duration = Duration::from_secs(60);

@@ -8,6 +8,8 @@ use std::time::Duration;
 
 use muster_bmc::Target;
 use muster_storage::model::{BmcCause, BmcProblem, BmcSsh};
+use nix::errno::Errno;
+use nix::libc;
 use tempfile::TempDir;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::process::{Child, Command};
@@ -235,7 +237,22 @@ fn program(name: &str, port: u16) -> Command {
     command.env_clear().kill_on_drop(true);
     command.envs(std::env::var_os("PATH").map(|path| ("PATH", path)));
     command.arg("-p").arg(port.to_string());
+    // SAFETY: the function makes one system call, and neither allocates nor locks.
+    unsafe { command.pre_exec(drop_ambient_capabilities) };
     command
+}
+
+/// Otherwise a child inherits the network capabilities that systemd gives the node.
+fn drop_ambient_capabilities() -> io::Result<()> {
+    const CLEAR: libc::c_ulong = libc::PR_CAP_AMBIENT_CLEAR_ALL as libc::c_ulong;
+    const UNUSED: libc::c_ulong = 0;
+    // SAFETY: this operation takes no pointers.
+    let status = unsafe { libc::prctl(libc::PR_CAP_AMBIENT, CLEAR, UNUSED, UNUSED, UNUSED) };
+    match Errno::result(status) {
+        // EINVAL means that the kernel has no ambient capabilities.
+        Ok(_) | Err(Errno::EINVAL) => Ok(()),
+        Err(error) => Err(error.into()),
+    }
 }
 
 fn failed(detail: impl Into<String>) -> BmcProblem {

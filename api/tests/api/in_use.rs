@@ -333,3 +333,23 @@ async fn a_creation_is_refused_the_claim_of_another_program() {
         .expect(204);
     assert_eq!(create("#!one").await.problem(409).0, "exists");
 }
+
+#[tokio::test]
+async fn a_power_cut_warns_and_only_a_shutdown_is_refused() {
+    let api = site().await;
+    let bmc =
+        json!({"address": "https://127.0.0.1:1", "user": "root", "password": "seven-green-herons"});
+    api.change("m1", json!({"bmc": bmc})).await;
+    api.patch("/api/v1/settings/cluster", &json!({"protect_in_use": true}))
+        .await
+        .expect(200);
+    let try_out = async |action: &str| {
+        let order = json!({"action": action});
+        api.post("/api/v1/dry-run/machines/m1/power", &order).await
+    };
+    for action in ["off", "cycle", "reset"] {
+        assert!(warnings(try_out(action).await).contains(MEMBER), "{action}");
+    }
+    assert!(!warnings(try_out("on").await).contains(MEMBER));
+    assert_eq!(try_out("shutdown").await.problem(409).0, "protected");
+}

@@ -6,7 +6,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use muster_bmc::order::{
-    Controller, Fence, Firmware, Flasher, NotSet, Permit, Status, TaskState, Unsent,
+    BootProgress, BootStage, Controller, Fence, Firmware, Flasher, NotSet, Permit, Status,
+    TaskState, Unsent,
 };
 use muster_storage::command::Claimant;
 use muster_storage::model::{
@@ -173,6 +174,13 @@ impl Rack {
         self.world.oracle.now() < self.with(machine, |machine| machine.firmware.1)
     }
 
+    /// Every second machine restarts by itself, stays on, and flashes after its task has completed.
+    fn is_in_post(&self, machine: Uuid) -> bool {
+        machine.as_u128() & 1 == 1
+            && self.is_flashing(machine)
+            && self.with(machine, |machine| !machine.is_off)
+    }
+
     fn lands(&self, by: Claimant, step: PowerStep) {
         let now = self.world.oracle.now();
         if self.is_flashing(by.machine) {
@@ -242,8 +250,20 @@ impl Flasher for Session {
         Ok(Some("/task".to_owned()))
     }
 
+    fn boot_progress(&self) -> BootProgress {
+        let stage = match self.rack.is_in_post(self.by.machine) {
+            true => BootStage::Post,
+            false => BootStage::Booted,
+        };
+        BootProgress {
+            stage,
+            last_reset: None,
+        }
+    }
+
     async fn task(&mut self, _: &str) -> Result<TaskState, BmcProblem> {
         Ok(match self.rack.is_flashing(self.by.machine) {
+            true if self.rack.is_in_post(self.by.machine) => TaskState::Completed,
             true => TaskState::Running,
             false => TaskState::Completed,
         })

@@ -24,7 +24,7 @@ pub enum Target {
     },
     /// The configuration of a loader other than iPXE, under the loader's own name for it, in any directory.
     Config(Config),
-    /// `/artifacts/PATH`
+    /// `/artifacts/PATH`, or `/sha256/DIGEST/PATH` for clients that need the file name at the end.
     Artifact {
         /// Path of the artifact.
         path: String,
@@ -91,6 +91,9 @@ impl Target {
         if let Some(machine) = machine_of_iso_path(path) {
             return Some(Self::VirtualMedia { machine });
         }
+        if let Some(artifact) = Self::of_pinned_path(path) {
+            return Some(artifact);
+        }
         let pinned = || parameter(query, "sha256").map(|it| it.parse()).transpose();
         match path.split_once('/') {
             None if path == "media" => Some(Self::of_media(None, None)),
@@ -137,6 +140,14 @@ impl Target {
             *token = from_header;
         }
         self
+    }
+
+    fn of_pinned_path(path: &str) -> Option<Self> {
+        let (digest, path) = path.strip_prefix("sha256/")?.split_once('/')?;
+        Some(Self::Artifact {
+            path: path.to_owned(),
+            sha256: Some(digest.parse().ok()?),
+        })
     }
 
     fn of_media(rest: Option<&str>, sha256: Option<Sha256>) -> Self {
@@ -352,6 +363,8 @@ mod tests {
             artifact(Some(Sha256([0xab; 32]))),
         );
         check("/artifacts/lab/vmlinuz", Some("sha256=12"), None);
+        let pinned = format!("/sha256/{}/lab/vmlinuz", "ab".repeat(32));
+        check(&pinned, None, artifact(Some(Sha256([0xab; 32]))));
         let hidden = Target::Artifact {
             path: ".disk/info".to_owned(),
             sha256: None,

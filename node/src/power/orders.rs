@@ -139,7 +139,11 @@ fn file_url(state: &State, node: NodeId, machine: Uuid, order: &PowerOrder) -> O
     let address = shared.map_or(member.address, |network| IpAddr::V4(network.addr()));
     // No query follows, because BMCs tell the type of a file by the end of its URL.
     let path = match order.change.as_deref() {
-        Some(BmcChange::Firmware(update)) => format!("/artifacts/{}", update.artifact),
+        Some(BmcChange::Firmware(update)) => match state.artifact(&update.artifact) {
+            Some(image) => format!("/sha256/{}/{}", image.sha256, update.artifact),
+            // The update gets no turn to be sent, but one that was sent must still be followed.
+            None => String::new(),
+        },
         _ => iso_path(machine),
     };
     Some(format!(

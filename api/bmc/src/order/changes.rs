@@ -11,8 +11,8 @@ use tokio::time::{Instant, sleep};
 
 use super::update::may_pass;
 use super::{
-    Ending, Fence, Firmware, Flasher, NotSet, Notes, Patience, Pauses, Stop, TaskState, Work,
-    failed, update_firmware,
+    BootStage, Ending, Fence, Firmware, Flasher, NotSet, Notes, Patience, Pauses, Stop, TaskState,
+    Work, failed, update_firmware,
 };
 
 /// How often a task is read that is not yet ready for the restart. Many never say that they are.
@@ -167,9 +167,10 @@ impl<C: Configurable, F: Notes> Work<'_, C, F> {
     /// Some BMCs show the new values while their task still writes them, so both count.
     async fn await_bios(&mut self, wanted: &BiosSettings, task: Option<&str>) -> Result<(), Stop> {
         let end = Instant::now() + Patience::USUAL.without_task;
+        let mut applied_at = None;
         loop {
             sleep(Patience::USUAL.look).await;
-            let why = match self.why_not_applied(wanted, task).await {
+            let why = match self.why_not_applied(wanted, task, &mut applied_at).await {
                 Ok(None) => return Ok(()),
                 Ok(Some(why)) => why,
                 Err(Stop::Problem(problem)) if may_pass(&problem) => problem.detail,
@@ -181,25 +182,43 @@ impl<C: Configurable, F: Notes> Work<'_, C, F> {
         }
     }
 
+    /// `applied_at` is since when the new values have shown outside a POST.
     async fn why_not_applied(
         &mut self,
         wanted: &BiosSettings,
         task: Option<&str>,
+        applied_at: &mut Option<Instant>,
     ) -> Result<Option<String>, Stop> {
         match self.look_at_task(task).await? {
             TaskState::Failed(why) => Err(failed(why)),
             TaskState::Running | TaskState::Staged => Ok(Some(
                 "the BMC's task has not ended after the restart".to_owned(),
             )),
-            TaskState::Completed | TaskState::Unknown => {
+            state @ (TaskState::Completed | TaskState::Unknown) => {
                 let present = self.controller.bios().await?;
                 let names = Vec::from_iter(differing(wanted, &present).into_keys());
-                Ok((!names.is_empty()).then(|| {
-                    format!(
-                        "after the restart, the BIOS has not taken {}",
-                        names.join(", ")
-                    )
-                }))
+                if !names.is_empty() {
+                    let names = names.join(", ");
+                    return Ok(Some(format!(
+                        "after the restart, the BIOS has not taken {names}"
+                    )));
+                }
+                let has_ended = state == TaskState::Completed || self.has_left_post(applied_at);
+                Ok((!has_ended).then(|| "the BIOS may still be applying the settings".to_owned()))
+            }
+        }
+    }
+
+    /// A job may run whose task is not known, as after a lost answer. It ends before the OS starts.
+    fn has_left_post(&self, applied_at: &mut Option<Instant>) -> bool {
+        match self.controller.boot_progress().stage {
+            BootStage::Booted => true,
+            BootStage::Post => {
+                *applied_at = None;
+                false
+            }
+            BootStage::Unknown => {
+                applied_at.get_or_insert_with(Instant::now).elapsed() >= Patience::USUAL.quiet
             }
         }
     }

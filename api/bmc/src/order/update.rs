@@ -1,5 +1,5 @@
 //! Updates firmware (ADR 35). The update is sent once. After that a node only watches, and restarts the machine only
-//! when the BMC has said for some time that its own part is over.
+//! when the BMC has said for some time that its own part is over, and that the machine is not flashing in its POST.
 
 use std::time::Duration;
 
@@ -16,6 +16,8 @@ const GOOD_LOOKS: u32 = 3;
 
 /// How often a note is proposed, and the pause after each try. Together they outlast an election.
 const NOTES: (u32, Duration) = (10, Duration::from_secs(1));
+
+const NOT_RESTARTED: &str = "; it may need a restart, but the BMC does not show that one is safe";
 
 /// How long a node waits during a change.
 #[derive(Clone, Copy, Debug)]
@@ -41,6 +43,27 @@ impl Patience {
     };
 }
 
+/// How far a machine that is on has booted.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum BootStage {
+    /// It may write firmware or BIOS settings, and its power button cuts the power.
+    Post,
+    /// Its POST has ended.
+    Booted,
+    /// The BMC does not say, or reports a state that can mean either.
+    #[default]
+    Unknown,
+}
+
+/// What a BMC reports of the last boot.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct BootProgress {
+    /// How far it has come.
+    pub stage: BootStage,
+    /// When it began. A change proves a restart, but some BMCs never change it.
+    pub last_reset: Option<String>,
+}
+
 /// What an update needs of a BMC.
 pub trait Flasher: Controller {
     /// The version of a component. None if the BMC does not list it.
@@ -64,6 +87,9 @@ pub trait Flasher: Controller {
         request: Self::Request,
         permit: Permit,
     ) -> impl Future<Output = Result<Option<String>, Unsent>> + Send;
+
+    /// The boot progress that came with the last status. It takes no request.
+    fn boot_progress(&self) -> BootProgress;
 
     /// Reads a task.
     fn task(&mut self, path: &str) -> impl Future<Output = Result<TaskState, BmcProblem>> + Send;
@@ -151,6 +177,47 @@ enum Progress {
     NeedsRestart,
 }
 
+/// Decides whether a restart is safe. In doubt it is not.
+struct RestartGuard {
+    /// None while the machine is between on and off.
+    state: Option<PowerState>,
+    boot: BootProgress,
+    unchanged_since: Instant,
+    has_restarted: bool,
+}
+
+impl RestartGuard {
+    fn new(boot: BootProgress) -> Self {
+        Self {
+            state: None,
+            boot,
+            unchanged_since: Instant::now(),
+            has_restarted: false,
+        }
+    }
+
+    fn observe(&mut self, state: Option<PowerState>, boot: BootProgress) {
+        let was_reset = self.boot.last_reset.is_some() && self.boot.last_reset != boot.last_reset;
+        self.has_restarted |= was_reset || state != Some(PowerState::On);
+        if state != self.state || boot != self.boot {
+            self.unchanged_since = Instant::now();
+        }
+        (self.state, self.boot) = (state, boot);
+    }
+
+    fn allows(&self, task: &TaskState, quiet: Duration) -> bool {
+        let is_safe = match (self.state, self.boot.stage) {
+            (Some(PowerState::Off), _) => true,
+            _ if self.has_restarted => false,
+            (_, BootStage::Post) => false,
+            (_, BootStage::Booted) => true,
+            // A task that still waits for the restart has not begun to write.
+            (_, BootStage::Unknown) => *task == TaskState::Staged,
+        };
+        is_safe && self.unchanged_since.elapsed() >= quiet
+    }
+}
+
 impl<C: Flasher, F: Notes> Flash<'_, C, F> {
     async fn run(&mut self, last: Option<PowerStep>, url: &str) -> Result<String, Stop> {
         let FirmwareUpdate {
@@ -166,7 +233,10 @@ impl<C: Flasher, F: Notes> Flash<'_, C, F> {
         if last > Some(PowerStep::Flash)
             || self.follow(may_restart).await? == Progress::NeedsRestart
         {
-            self.work.restart(last).await?;
+            match self.work.is(PowerState::Off) {
+                true => self.work.reach(PowerState::On).await?,
+                false => self.work.restart(last).await?,
+            }
             self.follow(false).await?;
         }
         self.end().await?;
@@ -230,14 +300,18 @@ impl<C: Flasher, F: Notes> Flash<'_, C, F> {
     async fn follow(&mut self, may_restart: bool) -> Result<Progress, Stop> {
         let began = Instant::now();
         let (mut ran_at, mut idle_since, mut other_seen_at) = (began, began, began);
-        let (mut good_looks, mut has_completed, mut was_down) = (0, false, false);
+        let (mut good_looks, mut has_completed) = (0, false);
+        let mut guard = RestartGuard::new(self.work.controller.boot_progress());
         loop {
             sleep(self.patience.look).await;
             let seen = self.look().await;
             has_completed |= matches!(seen, Ok((TaskState::Completed, _)));
-            was_down |= seen.is_ok() && !self.work.is(PowerState::On);
-            // A machine that has restarted by itself may flash during its POST, when the power button cuts the power.
-            let may_restart = may_restart && (!was_down || self.work.is(PowerState::Off));
+            if seen.is_ok() {
+                guard.observe(
+                    self.work.steady_state(),
+                    self.work.controller.boot_progress(),
+                );
+            }
             let said = match seen {
                 Ok((_, Some(version))) if version == self.update.version => {
                     good_looks += 1;
@@ -259,13 +333,16 @@ impl<C: Flasher, F: Notes> Flash<'_, C, F> {
                 }
                 Ok((task, version)) => {
                     let is_ready = task == TaskState::Staged || has_completed && version.is_some();
-                    if may_restart && is_ready && idle_since.elapsed() >= self.patience.quiet {
+                    let is_due =
+                        may_restart && is_ready && idle_since.elapsed() >= self.patience.quiet;
+                    if is_due && guard.allows(&task, self.patience.quiet) {
                         return Ok(Progress::NeedsRestart);
                     }
                     format!(
-                        "the version is {}, and not {}",
+                        "the version is {}, and not {}{}",
                         version.as_deref().unwrap_or("unknown"),
-                        self.update.version
+                        self.update.version,
+                        if is_due { NOT_RESTARTED } else { "" }
                     )
                 }
                 Err(problem) if may_pass(&problem) => {

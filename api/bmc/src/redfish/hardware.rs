@@ -133,20 +133,16 @@ impl Redfish {
                 .components
                 .push(main_component(FirmwareVersion::BMC, &version));
         }
-        self.read_components(found).await
-    }
-
-    /// A component that cannot be read is reported at the end, so that it does not hide those after it.
-    async fn read_components(&mut self, found: &mut FirmwareInventory) -> Result<(), BmcProblem> {
-        let quirks = self.quirks().await?;
         Ok(())
     }
 
-    /// Adds the firmware inventory, with one request for each component.
+    /// Adds the firmware inventory, with one request for each component. A component that cannot be read is reported at
+    /// the end, so that it does not hide those after it.
     pub(super) async fn read_listed_firmware(
         &mut self,
         found: &mut FirmwareInventory,
     ) -> Result<(), BmcProblem> {
+        let quirks = self.quirks().await?;
         let root = self.root().await?;
         let service = self.client.content(linked(&root["UpdateService"])).await?;
         let list =

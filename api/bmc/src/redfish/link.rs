@@ -30,15 +30,13 @@ use crate::{CONNECT, Target, problem};
 const HANDSHAKE: Duration = Duration::from_secs(15);
 const ANSWER: Duration = Duration::from_secs(30);
 
-/// The longest answer, in bytes. HPE's registries of BIOS attributes have more than 1 MiB.
-const ANSWER_MAX: usize = 8 << 20;
-
 /// A connection. Dropping it discards what was not delivered yet.
 pub struct Link {
     /// The digest of the certificate. The controller has proved that it has the key.
     pub certificate: Sha256,
     sender: SendRequest<Full<Bytes>>,
     task: AbortHandle,
+    answer_max: usize,
     /// The password, as in a Basic login and as it is. Some controllers repeat a request in their error.
     secrets: [String; 2],
 }
@@ -95,6 +93,7 @@ impl Link {
             certificate,
             sender,
             task,
+            answer_max: target.answer_max,
             secrets: [login, target.password.clone()],
         })
     }
@@ -107,7 +106,10 @@ impl Link {
         let asked = async {
             self.sender.ready().await?;
             let (head, body) = self.sender.send_request(request).await?.into_parts();
-            let body = Limited::new(body, ANSWER_MAX).collect().await?.to_bytes();
+            let body = Limited::new(body, self.answer_max)
+                .collect()
+                .await?
+                .to_bytes();
             let body = String::from_utf8_lossy(&body);
             // Some controllers send Latin-1, or a byte-order mark.
             let body: Value =

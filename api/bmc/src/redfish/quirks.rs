@@ -36,6 +36,20 @@ pub struct Quirks {
     pub spare_firmware: Vec<String>,
     /// Where the system has the health of more parts.
     pub part_health: Option<PartHealth>,
+    /// Where the system reports its POST, besides `BootProgress`.
+    pub post_state: Option<PostState>,
+}
+
+/// A vendor's property for the state of the POST.
+#[derive(Clone, Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct PostState {
+    /// A JSON pointer into the system.
+    pub path: String,
+    /// Its value during the POST.
+    pub running: String,
+    /// Its value afterwards.
+    pub finished: String,
 }
 
 /// An object whose members have the health of parts. By default it is the system itself.
@@ -100,6 +114,7 @@ impl Quirks {
                 event_logs: [sum.event_logs, it.event_logs].concat(),
                 spare_firmware: [sum.spare_firmware, it.spare_firmware].concat(),
                 part_health: sum.part_health.or(it.part_health),
+                post_state: sum.post_state.or(it.post_state),
                 source: it.source,
                 ..sum
             })

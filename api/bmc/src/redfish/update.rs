@@ -8,8 +8,9 @@ use serde_json::{Value, json};
 
 use super::client::Change;
 use super::link::Answer;
+use super::quirks::Quirks;
 use super::{Redfish, linked, nonsense, path_of};
-use crate::order::{Flasher, Permit, TaskState, Unsent};
+use crate::order::{BootProgress, BootStage, Flasher, Permit, TaskState, Unsent};
 use crate::problem;
 
 /// The longest path of a task. It is stored with its order.
@@ -27,6 +28,31 @@ pub(super) fn task_of(answer: &Answer) -> Option<String> {
     let own = linked(&answer.body).filter(|_| is_task);
     let path = own.or_else(|| answer.header("location").and_then(path_of));
     path.filter(|path| path.len() <= TASK_PATH_MAX)
+}
+
+/// Some BMCs stay at `SystemHardwareInitializationComplete` or `None` for good, so these prove nothing.
+fn boot_stage(system: &Value, quirks: &Quirks) -> BootStage {
+    if let Some(post) = &quirks.post_state
+        && let Some(state) = system.pointer(&post.path).and_then(Value::as_str)
+    {
+        if state == post.running {
+            return BootStage::Post;
+        }
+        if state == post.finished {
+            return BootStage::Booted;
+        }
+    }
+    match system["BootProgress"]["LastState"].as_str() {
+        Some("OSRunning") => BootStage::Booted,
+        Some(
+            "PrimaryProcessorInitializationStarted"
+            | "BusInitializationStarted"
+            | "MemoryInitializationStarted"
+            | "SecondaryProcessorInitializationStarted"
+            | "PCIResourceConfigStarted",
+        ) => BootStage::Post,
+        _ => BootStage::Unknown,
+    }
 }
 
 impl Flasher for Redfish {
@@ -85,6 +111,13 @@ impl Flasher for Redfish {
             401 | 403 => Err(Unsent::Refused(self.client.refusal(&answer))),
             status @ 400..500 if status != 408 => Err(Unsent::TurnedAway(answer.told())),
             _ => Err(Unsent::Error(answer.told())),
+        }
+    }
+
+    fn boot_progress(&self) -> BootProgress {
+        BootProgress {
+            stage: boot_stage(&self.system, &Quirks::of(&self.root, &self.system)),
+            last_reset: self.system["LastResetTime"].as_str().map(str::to_owned),
         }
     }
 

@@ -1,11 +1,12 @@
 //! Long and unusual answers.
 
 use muster_bmc::order::Controller as _;
+use muster_bmc::{Session, Target};
 use muster_model::{BmcCause, PowerAction};
 use serde_json::json;
 
 use crate::Bench;
-use crate::simulated::Simulated;
+use crate::simulated::{PASSWORD, Simulated};
 
 #[tokio::test(start_paused = true)]
 async fn a_long_list_is_read_whole_or_refused() {
@@ -22,11 +23,13 @@ async fn a_long_list_is_read_whole_or_refused() {
 }
 
 #[tokio::test]
-async fn an_answer_of_two_megabytes_is_read() {
+async fn an_answer_of_two_megabytes_is_read_except_by_a_poll() {
     let mut simulated = Simulated::plain();
     simulated.system()["Description"] = "x".repeat(2 << 20).into();
     let bench = Bench::start(simulated).await;
     bench.session().status().await.unwrap();
+    let target = Target::new(&bench.bmc, PASSWORD.to_owned(), |_| None).unwrap();
+    Session::new(target.for_poll()).status().await.unwrap_err();
 }
 
 #[tokio::test(start_paused = true)]

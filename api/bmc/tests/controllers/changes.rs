@@ -30,6 +30,14 @@ fn update() -> PowerOrder {
     )
 }
 
+fn sent_update() -> PowerOrder {
+    PowerOrder {
+        step: Some(PowerStep::Flash),
+        task: Some(TASK.to_owned()),
+        ..update()
+    }
+}
+
 fn bios(settings: Value) -> PowerOrder {
     order("bios", json!({"bios": settings}))
 }
@@ -93,7 +101,7 @@ async fn bios_settings_are_applied_once_and_read_back() {
             bench.has_done(&ending, &["Bios", "GracefulShutdown", "On"]);
         }
         assert_eq!(bench.controller().at(BIOS)["Attributes"]["Cores"], 4);
-        assert!(trap == Trap::LosesAnswer || !is_working(&bench));
+        assert!(!is_working(&bench));
     }
 }
 
@@ -141,6 +149,37 @@ async fn a_machine_that_has_restarted_by_itself_is_not_shut_down() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_warm_restart_is_seen_although_the_boot_progress_is_stale() {
+    let bench = bench(Trap::RestartsWarm).await;
+    bench.controller().system()["BootProgress"] = json!({"LastState": "OSRunning"});
+    bench.controller().system()["LastResetTime"] = "2026-01-01T00:00:00Z".into();
+    bench.has_done(&carry_out(&bench, &update()).await, &["Update"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_new_leader_does_not_restart_a_machine_that_may_be_in_its_post() {
+    for state in ["None", "MemoryInitializationStarted"] {
+        let bench = bench(Trap::RestartsWarm).await;
+        bench.controller().system()["BootProgress"] = json!({"LastState": state});
+        bench.controller().start_update();
+        bench.has_done(&carry_out(&bench, &sent_update()).await, &["Update"]);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_machine_whose_post_has_ended_is_restarted_for_its_update() {
+    for (name, value) in [
+        ("BootProgress", json!({"LastState": "OSRunning"})),
+        ("Oem", json!({"Hpe": {"PostState": "FinishedPost"}})),
+    ] {
+        let bench = bench(Trap::StagesAsCompleted).await;
+        bench.controller().system()[name] = value;
+        let ending = carry_out(&bench, &update()).await;
+        bench.has_done(&ending, &["Update", "GracefulShutdown", "On"]);
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn an_update_whose_answer_is_lost_is_not_sent_again() {
     let bench = bench(Trap::LosesAnswer).await;
     bench.has_done(&carry_out(&bench, &update()).await, &["Update"]);
@@ -151,13 +190,8 @@ async fn an_update_whose_answer_is_lost_is_not_sent_again() {
 async fn a_new_leader_restarts_the_machine_for_a_staged_update() {
     let bench = bench(Trap::Stages).await;
     bench.controller().start_update();
-    let sent = PowerOrder {
-        step: Some(PowerStep::Flash),
-        task: Some(TASK.to_owned()),
-        ..update()
-    };
     bench.has_done(
-        &carry_out(&bench, &sent).await,
+        &carry_out(&bench, &sent_update()).await,
         &["Update", "GracefulShutdown", "On"],
     );
     assert!(!is_working(&bench));

@@ -9,7 +9,8 @@ use axum::extract::Request;
 use axum::middleware::Next;
 use axum::response::Response;
 use muster_storage::access::{Rights, Target};
-use muster_storage::model::ObjectKind;
+use muster_storage::command::PowerCommand;
+use muster_storage::model::{ObjectKind, PowerAction};
 use muster_storage::state::Risk;
 use muster_storage::{Command, State};
 use muster_types::{Code, Problem, fields};
@@ -54,7 +55,8 @@ pub struct Assessment {
 
 impl Assessment {
     pub fn of(caller: &Caller, rights: &Rights, state: &State, command: &Command) -> Self {
-        let risks = state.risks(command, &caller.access.actor);
+        let mut risks = state.risks(command, &caller.access.actor);
+        risks.extend(power_cuts(caller, state, command));
         let orphaned = orphaned_claims(rights, state, command);
         if risks.is_empty() {
             return Self {
@@ -81,6 +83,37 @@ impl Assessment {
                 .then(|| refusal(refused.into_iter().map(describe).collect(), &protected)),
         }
     }
+}
+
+/// `off`, `cycle` and `reset` get the warning of a shutdown. They are never refused, because scripts use them for fencing.
+fn power_cuts(caller: &Caller, state: &State, command: &Command) -> Vec<Risk> {
+    if let Command::Many(parts) = command {
+        return parts
+            .iter()
+            .flat_map(|part| power_cuts(caller, state, part))
+            .collect();
+    }
+    let Command::Power(command) = command else {
+        return Vec::new();
+    };
+    let PowerCommand::Order {
+        machine,
+        action: PowerAction::Off | PowerAction::Cycle | PowerAction::Reset,
+        ..
+    } = **command
+    else {
+        return Vec::new();
+    };
+    let shutdown = PowerCommand::Order {
+        machine,
+        action: PowerAction::Shutdown,
+        batch: None,
+    };
+    let mut risks = state.risks(&shutdown.into(), &caller.access.actor);
+    for risk in &mut risks {
+        risk.is_protected = false;
+    }
+    risks
 }
 
 /// A warning for each claim of the users that a command deletes.

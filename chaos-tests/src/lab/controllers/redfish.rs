@@ -105,6 +105,7 @@ impl Controller {
             "LocationIndicatorActive": self.hardware.is_lit,
             "LogServices": link("/1/Logs"),
             "Bios": link("/1/Bios"),
+            "BootProgress": {"LastState": "OSRunning"},
             "PowerState": if self.is_on { "On" } else { "Off" },
             "EthernetInterfaces": link("/1/Cards"),
             "Boot": {

@@ -62,7 +62,10 @@ fn a_new_leader_follows_a_flash_and_nothing_cuts_the_power() -> Result<()> {
             .image
             .clone()
             .unwrap_or_default();
-        ensure!(image.ends_with("/artifacts/kernel"), "{image}");
+        ensure!(
+            image.contains("/sha256/") && image.ends_with("/kernel"),
+            "{image}"
+        );
         machines(cluster, UPDATE)?.ok()?;
         machines(cluster, "power off p0")?.ok()?;
         has_done(controllers, 0, &["flash", "off"])

@@ -74,6 +74,9 @@ fn versions_are_read_again_after_a_power_action(
 fn commands_ask_the_bmc(cluster: &Cluster, controllers: &Controllers) -> Result<()> {
     controllers.get(2).hardware.status = Some("Warning");
     prints(cluster, "health p2", "warning")?;
+    let partial = machines(cluster, "health gone p2 -o table")?;
+    fails_with(&partial, "gone: ")?;
+    ensure!(partial.stdout.contains("warning"), "{partial:?}");
     prints(cluster, "firmware list p2", "2.2")?;
     prints(
         cluster,

@@ -4,12 +4,12 @@ use std::time::Duration;
 
 use clap::Args;
 use futures::{StreamExt as _, TryStreamExt as _};
-use muster_client::Call;
+use muster_client::{Call, Error as ClientError};
 use muster_types::fields::HEALTH;
 use muster_types::health::{GET_BMC_EVENTS, GET_MACHINE_HEALTH, LOCATE_MACHINE, LocatorChange};
 use muster_types::power::PowerQuery;
 use muster_types::values::to_json;
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use crate::requests::pages;
 use crate::resource::list::search;
@@ -82,8 +82,19 @@ impl BmcSelection {
                     .filter_map(|answer| answer["machine"].as_str().map(str::to_owned)),
             );
         }
-        let answers = futures::stream::iter(names)
-            .map(|name| context.client.json(call(&name).newer().patience(WAIT)));
+        let goes_on = names.len() > 1 && !self.cached;
+        let answers = futures::stream::iter(names).map(|name| {
+            let call = call(&name).newer().patience(WAIT);
+            async move {
+                match context.client.json(call).await {
+                    // A machine that was deleted meanwhile must not hide the others.
+                    Err(ClientError::Problem { detail, .. }) if goes_on => {
+                        Ok(json!({"machine": name, "problem": detail}))
+                    }
+                    answer => answer,
+                }
+            }
+        });
         Ok(answers.buffered(AT_ONCE).try_collect().await?)
     }
 

@@ -17,8 +17,9 @@ use serde::Serialize;
 use serde_json::json;
 
 use crate::output::{shown, with_header};
-use crate::requests::{pages, read};
+use crate::requests::{pages, read, tell, told_in};
 use crate::resource::bulk::{Many, Sending};
+use crate::resource::impact::Said;
 use crate::resource::list::search;
 use crate::resource::select::Selector;
 use crate::resource::until;
@@ -121,7 +122,7 @@ impl Targets {
                 .confirm_use(context, for_one(machine).newer(), many.yes)
                 .await?;
         }
-        if !many.yes && !many.mode.dry_run && confirm::can_ask() {
+        if will_ask(many) {
             confirm::require(&format!(
                 "This will {verb} {}. Continue?",
                 confirm::some_of(machines)
@@ -226,14 +227,17 @@ pub async fn run(context: &Context, verb: PowerVerb) -> Result<(), Error> {
             matches!(action, PowerAction::On | PowerAction::Off),
         );
     };
-    if action != PowerAction::On {
+    let call = || {
+        Call::to(&ORDER_POWER, &[&machine])
+            .body(&NewPowerOrder { action })
+            .newer()
+    };
+    if action != PowerAction::On && will_ask(&many) {
+        Said::before(context, "machines", &call().cast()).await?;
         confirm_off(context, &machine, &many).await?;
     }
-    let call = Call::to(&ORDER_POWER, &[&machine])
-        .body(&NewPowerOrder { action })
-        .newer();
     let requested = format!("{machine}: {action} is requested");
-    request_one(context, call, &pace, many.mode, &requested).await
+    request_one(context, call(), &pace, many.mode, &requested).await
 }
 
 async fn shut_down(context: &Context, targets: &Targets) -> Result<(), Error> {
@@ -266,7 +270,8 @@ async fn request_one<B>(
     if mode.dry_run || pace.no_wait {
         return mode.write_briefly(context, call, requested).await;
     }
-    let ordered = context.client.ask(call).await?;
+    let (ordered, answer) = context.client.ask_with_json(call).await?;
+    tell(&told_in(&answer)?);
     let power = wait_for(context, &ordered.uuid).await?;
     if context.printer.for_programs() {
         context.printer.object(&to_json(&power))?;
@@ -274,9 +279,13 @@ async fn request_one<B>(
     context.printer.done(&ending(&power)?)
 }
 
+fn will_ask(many: &Many) -> bool {
+    !many.yes && !many.mode.dry_run && confirm::can_ask()
+}
+
 /// On a terminal, asks before a machine is switched off that may be running.
 pub async fn confirm_off(context: &Context, machine: &str, many: &Many) -> Result<(), Error> {
-    if many.yes || many.mode.dry_run || !confirm::can_ask() {
+    if !will_ask(many) {
         return Ok(());
     }
     let power = ask(context, machine, true).await?;

@@ -6,7 +6,7 @@ pub mod bulk;
 pub mod diff;
 pub mod edit;
 mod export;
-mod impact;
+pub mod impact;
 pub mod kinds;
 pub mod list;
 mod poll;

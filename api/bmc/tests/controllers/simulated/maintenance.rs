@@ -29,6 +29,10 @@ pub enum Trap {
     RestartsByItself,
     /// The task completes at once. The BMC restarts the machine, which then flashes for a long time.
     FlashesDuringPost,
+    /// The same, but the power state stays `On`.
+    RestartsWarm,
+    /// The task completes at once, and the image waits for the next start.
+    StagesAsCompleted,
     /// It names a task that cannot be read.
     HidesTask,
     /// The task ends as `Completed`, with the status `Critical`.
@@ -136,7 +140,9 @@ impl Maintenance {
             return;
         }
         match self.trap {
-            Trap::FlashesDuringPost => bmc.system()["BiosVersion"] = "2".into(),
+            Trap::FlashesDuringPost | Trap::RestartsWarm => {
+                bmc.system()["BiosVersion"] = "2".into()
+            }
             Trap::FailsAsCompleted => bmc.put(
                 TASK,
                 json!({"TaskState": "Completed", "TaskStatus": "Critical"}),
@@ -195,6 +201,15 @@ impl Maintenance {
                 bmc.system()["PowerState"] = "Off".into();
                 bmc.next_state = Some(("On", Instant::now() + WORK));
                 self.ends_at = Some(Instant::now() + 7 * WORK);
+            }
+            Trap::RestartsWarm => {
+                bmc.put(TASK, json!({"TaskState": "Completed"}));
+                bmc.system()["LastResetTime"] = "2026-02-02T00:00:00Z".into();
+                self.ends_at = Some(Instant::now() + 7 * WORK);
+            }
+            Trap::StagesAsCompleted => {
+                self.is_staged = true;
+                bmc.put(TASK, json!({"TaskState": "Completed"}));
             }
             _ => self.begin(bmc),
         }
