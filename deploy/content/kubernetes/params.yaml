@@ -233,7 +233,9 @@ schema: {type: boolean, examples: [true]}
 ---
 kind: param
 name: kubernetes-patch-task
-description: The task that kubernetes-patch runs on each drained machine, or none if empty. Set it with --param, or in global.
+description: >-
+  The task that kubernetes-patch runs on each drained machine, or none if empty. Set it with --param, or in global. The
+  default is in the content pack operations.
 default: update-packages
 schema: {type: string, examples: [ansible-pull]}
 ---

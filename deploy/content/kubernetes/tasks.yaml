@@ -22,6 +22,7 @@ kind: task
 name: kubernetes-check
 description: Names all that is wrong with the cluster as a whole, and decides whether it may be founded or restored
 profile: kubernetes-{{ machine.labels.kubernetes }}
+locks_profile: true
 groups:
   cluster: kubernetes={{ machine.labels.kubernetes }}
 repeatable: true
@@ -163,6 +164,7 @@ kind: task
 name: kubernetes-drain
 description: On a control plane, moves the pods of a machine to others
 profile: kubernetes-{{ machine.labels.kubernetes }}
+locks_profile: true
 repeatable: true
 timeout_secs: 90000 # More than the longest drain.
 script: |-
@@ -179,6 +181,8 @@ script: |-
 kind: task
 name: kubernetes-confirm-dead
 description: On a control plane, fails if a machine still works as a member
+profile: kubernetes-{{ machine.labels.kubernetes }}
+locks_profile: true
 repeatable: true
 timeout_secs: 600
 script: |-
@@ -206,6 +210,7 @@ kind: task
 name: kubernetes-check-upgrade
 description: On a control plane, names all that speaks against an upgrade to kubernetes-version
 profile: kubernetes-{{ machine.labels.kubernetes }}
+locks_profile: true
 repeatable: true
 timeout_secs: 900
 script: |-
@@ -252,6 +257,8 @@ script: |-
 kind: task
 name: kubernetes-renew-certificates
 description: Renews the certificates of a control plane, and restarts the servers that have read the old ones
+profile: kubernetes-{{ machine.labels.kubernetes }}
+locks_profile: true
 runs_in: system
 repeatable: true
 timeout_secs: 1800
@@ -281,6 +288,7 @@ kind: task
 name: kubernetes-make-passwords
 description: On a control plane, makes the passwords that the values of the charts name, unless they exist
 profile: kubernetes-{{ machine.labels.kubernetes }}
+locks_profile: true
 groups:
   cluster: kubernetes={{ machine.labels.kubernetes }}
 keeps: [kubernetes-passwords]
@@ -349,6 +357,8 @@ kind: task
 name: kubernetes-align
 description: Gives a member the current images, and the current settings of containerd, keepalived and the pod network
 profile: kubernetes-{{ machine.labels.kubernetes }}
+groups:
+  control_planes: kubernetes={{ machine.labels.kubernetes }},kubernetes-role=control-plane
 runs_in: system
 repeatable: true
 script: |-
@@ -384,7 +394,7 @@ script: |-
 ---
 kind: task
 name: kubernetes-await-node
-description: Waits until the Node of a machine is Ready, and on a control plane until etcd is healthy
+description: Restarts the kubelet, and waits until the Node is Ready, and on a control plane until etcd is healthy
 runs_in: system
 repeatable: true
 timeout_secs: 1800

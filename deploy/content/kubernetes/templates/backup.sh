@@ -9,7 +9,12 @@ printf '%s\n' {{ curl_options | shell }} >curl-options
 install_packages gpg
 
 # The folder of the step is in memory, and a snapshot can have gigabytes.
-work=$(mktemp -d /var/tmp/muster-kubernetes.XXXXXX)
+work=/var/tmp/muster-kubernetes
+exec 9>/run/muster-kubernetes-backup.lock
+flock 9
+# A power cut may have left it.
+rm -rf "$work"
+mkdir -m 700 "$work"
 trap 'rm -rf "$work"' EXIT
 trap 'exit 1' TERM
 backup=$work/backup

@@ -21,12 +21,19 @@ containerd_configuration() {
 {%- endfor %}
 }
 
+containerd_file=/etc/containerd/config.toml
+containerd_drop_in=/etc/systemd/system/containerd.service.d/muster.conf
+
 # The plugins of pod networks inherit the environment of containerd, and call the API by its service address.
 proxy_exceptions() {
     printf '%s\n' "${no_proxy:-}" "$pods" "$services" "${endpoint%:*}" "$(network_of "$(own_address)")" .svc .cluster.local
-    if [ -n "$registry" ] && curl -sk --max-time 5 -o /dev/null "https://${registry%%/*}/v2/"; then
-        echo "${registry%%[:/]*}"
-    fi
+    if [ -n "$registry" ] && is_registry_direct; then echo "${registry%%[:/]*}"; fi
+}
+# A registry that is down for a moment stays where it was.
+is_registry_direct() {
+    grep -qsF ",${registry%%[:/]*}\"" "$containerd_drop_in" ||
+        curl -sk --max-time 5 -o /dev/null "https://${registry%%/*}/v2/" ||
+        curl -s --max-time 5 -o /dev/null "http://${registry%%/*}/v2/"
 }
 
 containerd_unit() {
@@ -40,27 +47,42 @@ containerd_unit() {
         "$(proxy_exceptions | grep . | paste -s -d ,)" | sed 's/%/%%/g'
 }
 
-# Restarts containerd if its settings have changed. Running containers survive that.
-configure_containerd() {
+# storage_of FILE: where containerd keeps its containers with this configuration.
+storage_of() { containerd --config "$1" config dump | grep -E "^(root|state| *snapshotter) = [\"'][^\"']"; }
+
+draft_containerd_configuration() {
     cluster_configuration >images.yaml
     pause=$(image_of pause images.yaml)
     containerd_configuration | sed "s|@PAUSE@|$pause|" >config.toml
-    containerd --config config.toml config dump >/dev/null ||
-        fail "containerd refuses its configuration; check param kubernetes-containerd"
+    storage=$(storage_of config.toml) || fail "containerd refuses its configuration; check param kubernetes-containerd"
+    if [ "$(membership)" = yes ] && old_storage=$(storage_of $containerd_file) && [ "$storage" != "$old_storage" ]; then
+        fail "with another root, state or snapshotter, containerd would lose its containers; let $name leave and join again"
+    fi
+}
+
+# containerd also starts if its plugin for Kubernetes does not.
+serves_kubelet() { ctr plugins list | grep -Eq '^io.containerd.grpc.v1 +cri .* ok *$'; }
+restart_containerd() { systemctl restart containerd && poll 60 containerd serves_kubelet; }
+
+# Restarts containerd if its settings have changed. Running containers survive that.
+configure_containerd() {
+    draft_containerd_configuration
     containerd_unit >unit.conf
-    if ! cmp -s config.toml /etc/containerd/config.toml; then
+    if ! cmp -s config.toml $containerd_file; then
         # The folder with the images may be another one now.
         rm -f /opt/kubernetes/containerd-is-current "$programs/images.sha256"
-        install -D -m 644 --backup=numbered config.toml /etc/containerd/config.toml
+        [ ! -e $containerd_file ] || cp $containerd_file previous.toml
+        install -D -m 644 --backup=numbered config.toml $containerd_file
     fi
-    if update_file /etc/systemd/system/containerd.service.d/muster.conf <unit.conf; then
-        rm -f /opt/kubernetes/containerd-is-current
-    fi
-    if [ -e /opt/kubernetes/containerd-is-current ] && systemctl is-active --quiet containerd; then return; fi
+    if update_file "$containerd_drop_in" <unit.conf; then rm -f /opt/kubernetes/containerd-is-current; fi
+    if [ -e /opt/kubernetes/containerd-is-current ] && serves_kubelet; then return; fi
     systemctl daemon-reload
     systemctl enable --quiet containerd
-    systemctl restart containerd || fail "containerd does not start; check param kubernetes-containerd"
-    poll 60 containerd ctr version >/dev/null
+    if ! restart_containerd; then
+        journalctl --no-pager --unit containerd --lines 30 || true
+        [ ! -e previous.toml ] || { cp previous.toml $containerd_file && restart_containerd; } || true
+        fail "containerd does not work with its new settings; check param kubernetes-containerd"
+    fi
     touch /opt/kubernetes/containerd-is-current
     echo "containerd has restarted with new settings"
 }

@@ -18,5 +18,5 @@ get() { $via curl -fsSL --connect-timeout 10 --speed-limit 1000 --speed-time 30 
 
 # from_muster FILE SHA256 ARTIFACT
 from_muster() {
-    download "$1" "$2"{% for it in nodes %} {{ it.url | shell }}"/artifacts/$3"{% endfor %}
+    download "$1" "$2"{% for server in nodes %} {{ server.url | shell }}"/artifacts/$3"{% endfor %}
 }

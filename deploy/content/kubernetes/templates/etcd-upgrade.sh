@@ -12,5 +12,6 @@ refuse_unsafe_etcd() {
     poll 60 "the versions of etcd" etcdctl endpoint status --cluster >etcd-status
     oldest=$(awk -F ', ' '{ print $3 }' etcd-status | sort -V | head -n 1)
     printf '%s\n' 3.5.26 "$oldest" | sort -V --check=quiet ||
-        fail "$version brings etcd $next_etcd, which is safe only from 3.5.26 on, but $cluster has $oldest; upgrade etcd within 3.5 first"
+        fail "$version brings etcd $next_etcd, which is safe only from 3.5.26 on, but $cluster has $oldest." \
+            "First upgrade to a patch release of Kubernetes with such an etcd, or set kubernetes-allow-unsafe-etcd"
 }

@@ -9,6 +9,8 @@ protocol=77
 nodes() { kubectl --kubeconfig /etc/kubernetes/kubelet.conf get nodes "$@"; }
 
 write_bridge() {
+    # After a restore, a Node may get another range, and the plugin refuses a bridge with another address.
+    [ -n "$(ip route show "$1" dev cni0 2>/dev/null)" ] || ip link delete cni0 2>/dev/null || true
     cat >/etc/cni/net.d/muster.new <<BRIDGE
 {"cniVersion": "0.4.0", "name": "pods", "plugins": [
   {"type": "bridge", "bridge": "cni0", "isDefaultGateway": true, "hairpinMode": true,

@@ -49,11 +49,11 @@ stop_at_faults() {
     exit 1
 }
 
-# update_file FILE [MODE]: writes standard input into the file, and is false if the file had that text already.
+# update_file FILE: writes standard input into the file, and is false if the file had that text already.
 update_file() {
     cat >file.new
     ! cmp -s file.new "$1" || return 1
-    install -D -m "${2:-644}" file.new "$1" || fail "$1 cannot be written"
+    install -D -m 644 file.new "$1" || fail "$1 cannot be written"
 }
 
 # poll SECONDS WHAT COMMAND…: repeats the command until it succeeds, and prints what it has printed then.

@@ -15,6 +15,14 @@ use_own_version
 [ "$is_drained" = false ] || install_runtime
 configure_containerd
 [ "$version" != "$wanted_version" ] || import_new_images
-[ "$(noted role)" = worker ] || share_address
+if [ "$(noted role)" = control-plane ]; then
+    # With different NICs or router ids, two of them would hold the virtual IP.
+    is_complete={{ ([peer for peer in groups.control_planes if not peer.in_job] | length == 0) | shell }}
+    if [ "$is_complete" = true ]; then
+        share_address
+    else
+        say "keepalived keeps its settings, because not all control planes are in the job"
+    fi
+fi
 start_pod_network
 is_runtime_current || output has_other_runtime yes

@@ -10,9 +10,9 @@ machine() {
     [ "$3/$4" = "$cluster/yes" ] || fault "$1 is no member of $cluster"
     echo "$2" >>ordered
 }
-{% for it in machines -%}
-machine {{ it.name | shell }} {{ it.uuid | shell }} {{ it.labels.kubernetes | default(value="") | shell }} \
-    {{ it.outputs.member | default(value="") | shell }}
+{% for host in machines -%}
+machine {{ host.name | shell }} {{ host.uuid | shell }} {{ host.labels.kubernetes | default(value="") | shell }} \
+    {{ host.outputs.member | default(value="") | shell }}
 {% endfor %}
 kube get nodes --no-headers \
     --output 'custom-columns=:.metadata.name,:.metadata.labels.muster/machine,:.status.nodeInfo.kubeletVersion' >kubelets

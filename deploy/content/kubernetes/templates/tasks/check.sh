@@ -63,26 +63,26 @@ choose_restorer() {
     [ -n "$founder" ] || fault "Give at least one machine the label kubernetes-role=control-plane"
     while read -r _ host; do
         if grep -qxF "$host" silent; then
-            fault "The control plane $host is not in the job; add it, or remove its labels if it is gone for good"
+            fault "The control plane $host is not in the job; add it, or remove its labels and erase its disk before it boots again"
         elif grep -qxF "$host" serving; then
-            fault "The old control plane $host still answers, so nothing is restored"
+            fault "The old control plane $host still answers; if the cluster is beyond repair, switch $host off and remove its labels"
         fi
     done <control-planes
 }
 
-{% for it in address_pools -%}
-pool {{ it | shell }}
+{% for pool in address_pools -%}
+pool {{ pool | shell }}
 {% endfor -%}
-{% for it in machines -%}
-{% if it.labels.kubernetes | default(value="") != machine.labels.kubernetes -%}
-fault {{ it.name | shell }}" is not of $cluster; give each cluster a job of its own"
+{% for host in machines -%}
+{% if host.labels.kubernetes | default(value="") != machine.labels.kubernetes -%}
+fault {{ host.name | shell }}" is not of $cluster; give each cluster a job of its own"
 {% endif -%}
 {% endfor -%}
-{% for it in groups.cluster -%}
-machine {{ it.name | shell }} {{ it.uuid | shell }} {{ it.labels["kubernetes-role"] | default(value="") | shell }} \
-    {{ it.params["kubernetes-member"] | default(value="") | shell }} {{ it.outputs.member | default(value="") | shell }}
-{% if it.outputs.node is defined -%}
-host {{ it.name | shell }} {{ it.outputs.node | shell }} {{ it.outputs.address | default(value="") | shell }}
+{% for host in groups.cluster -%}
+machine {{ host.name | shell }} {{ host.uuid | shell }} {{ host.labels["kubernetes-role"] | default(value="") | shell }} \
+    {{ host.params["kubernetes-member"] | default(value="") | shell }} {{ host.outputs.member | default(value="") | shell }}
+{% if host.outputs.node is defined -%}
+host {{ host.name | shell }} {{ host.outputs.node | shell }} {{ host.outputs.address | default(value="") | shell }}
 {% endif -%}
 {% endfor %}
 if [ -z "$founded" ]; then

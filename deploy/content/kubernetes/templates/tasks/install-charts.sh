@@ -31,15 +31,15 @@ release() {
 from_muster /opt/kubernetes/helm {{ helm.sha256 | shell }} {{ path | shell }}
 chmod 755 /opt/kubernetes/helm
 {% endif -%}
-{% for it in releases %}
-{% set chart = artifact(path=it.chart) -%}
-from_muster chart.tgz {{ chart.sha256 | shell }} {{ it.chart | shell }}
-set -- --timeout {{ it.timeout_secs | default(value=600) }}s
-{%- if it.wait | default(value=true) %} --wait{% endif %}
-{% for template in it.values | default(value=[]) -%}
+{% for release in releases %}
+{% set chart = artifact(path=release.chart) -%}
+from_muster chart.tgz {{ chart.sha256 | shell }} {{ release.chart | shell }}
+set -- --timeout {{ release.timeout_secs | default(value=600) }}s
+{%- if release.wait | default(value=true) %} --wait{% endif %}
+{% for template in release.values | default(value=[]) -%}
 values values-{{ loop.index }}.yaml {{ render(template=template) | shell }}
 set -- "$@" --values values-{{ loop.index }}.yaml
 {% endfor -%}
-release {{ it.name | shell }} {{ it.namespace | default(value="default") | shell }} "$@"
+release {{ release.name | shell }} {{ release.namespace | default(value="default") | shell }} "$@"
 {% endfor -%}
 say "releases: {{ releases | length }}"

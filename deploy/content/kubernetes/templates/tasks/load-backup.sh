@@ -58,21 +58,24 @@ restore_etcd() {
 # The step may be repeated after it has succeeded.
 if [ "$(membership)/$(noted restored-by)" != yes/{{ job.id }} ]; then
     fetch_backup
-    begin
+    # Only what a failed restore has left may go. Other data of etcd is newer than the backup.
+    if [ "$(membership)" = no ] && [ -n "$(noted restored-by)" ] && [ -z "$(noted kubelet-version)" ]; then reset_machine; fi
     refuse_old_control_planes
+    data=$(etcd_folder "$backup/cluster.yaml")
+    [ ! -e "$data/member" ] || fail "$name still has data of etcd; move $data/member away first"
+    begin
+    note restored-by {{ job.id }}
     { init_configuration "$address" && echo --- && cat "$backup/cluster.yaml" && echo --- && cat "$backup/kubelet.yaml"; } >kubeadm.yaml
-    data=$(etcd_folder kubeadm.yaml)
     rm -rf "$data/restored"
-    # This also pulls the images, and refuses a folder that has data of etcd.
+    # This also pulls the images.
     run_kubeadm init phase preflight
     restore_files
     restore_etcd
     share_address
     run_kubeadm init --skip-token-print --skip-phases preflight,addon
-    note restored-by {{ job.id }}
     become_member
 fi
 output member yes
 output kubernetes-founded "$settings"
 cp /etc/kubernetes/admin.conf secrets/kubernetes-admin
-say "$cluster is restored${chosen:+ from $chosen}"
+say "$cluster is restored${chosen:+ from $chosen}; never boot an old control plane from its old disk"

@@ -2,8 +2,10 @@
 {% include "kubernetes/version.sh" %}
 {% include "kubernetes/network.sh" %}
 {% set label = machine.labels["kubernetes-role"] | default(value="") -%}
-{% if label not in ["", "worker", "control-plane"] and not params["kubernetes-member"] | default(value="") -%}
-{{ throw(message="the role `" ~ label ~ "` is unknown; set the label kubernetes-role to control-plane or worker") }}
+{% if label not in ["", "worker", "control-plane"] -%}
+{#- A member with such a label stays a worker. If the `if` asked that, Muster could not refuse the job before it starts. #}
+{{ "" if params["kubernetes-member"] | default(value="") == machine.labels.kubernetes
+    else throw(message="the role `" ~ label ~ "` is unknown; set the label kubernetes-role to control-plane or worker") }}
 {% endif -%}
 # The address of a control plane, once an earlier step has named one.
 peer={{ outputs.peer | default(value="") | shell }}

@@ -17,12 +17,12 @@ subjects: [{apiGroup: rbac.authorization.k8s.io, kind: Group, name: "system:node
 END
 apply manifest.yaml
 {% endif -%}
-{% for it in params["kubernetes-manifests"] -%}
-{% if it.artifact is defined -%}
-{% set file = artifact(path=it.artifact) -%}
-from_muster manifest.yaml {{ file.sha256 | shell }} {{ it.artifact | shell }}
+{% for manifest in params["kubernetes-manifests"] -%}
+{% if manifest.artifact is defined -%}
+{% set file = artifact(path=manifest.artifact) -%}
+from_muster manifest.yaml {{ file.sha256 | shell }} {{ manifest.artifact | shell }}
 {% else -%}
-printf '%s\n' {{ render(template=it.template) | shell }} >manifest.yaml
+printf '%s\n' {{ render(template=manifest.template) | shell }} >manifest.yaml
 {% endif -%}
 apply manifest.yaml
 {% endfor -%}

@@ -2,5 +2,4 @@
 {% include "kubernetes/node.sh" %}
 [ "$(membership)" = yes ] || fail "$name is no member of $cluster"
 # A kubelet registers only when it starts, and its Node may be younger than the backup.
-systemctl restart kubelet
-await_node "$(noted kubelet-version)"
+restart_kubelet "$(noted kubelet-version)"

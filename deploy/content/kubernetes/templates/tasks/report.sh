@@ -18,7 +18,9 @@ read_own_certificates() {
 report_certificates() {
     printf '\nCertificates expire:\n'
     sort certificates
-    [ ! -s expiring ] || fault "Certificates expire within $days days, the first on $(sort expiring | head -n 1); run kubernetes-renew"
+    [ -s expiring ] || return 0
+    ! grep -q "ca.crt on" expiring || fault "A CA expires within $days days, and must be rotated by hand"
+    fault "Certificates expire within $days days, the first on $(sort expiring | head -n 1); run kubernetes-renew"
 }
 
 report_nodes() {

@@ -3,4 +3,5 @@
 record={{ params["kubernetes-member"] | default(value=machine.labels.kubernetes) | shell }}
 [ -z "$record" ] || fail "$name has not left its cluster; run kubernetes-leave"
 reset_machine
+rm -rf /var/tmp/muster-kubernetes
 output member "$(membership)"

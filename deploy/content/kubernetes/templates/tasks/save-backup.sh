@@ -4,15 +4,20 @@
 {% include "kubernetes/backup.sh" %}
 case $store in
     file://*)
-        case $(findmnt --noheadings --output TARGET --target "${store#file://}") in
-            / | '') fail "${store#file://} is no mounted share on $own_node, so a backup there would be lost with that machine" ;;
+        case $(findmnt --noheadings --output SOURCE,FSTYPE --target "${store#file://}") in
+            /dev/* | *' tmpfs' | *' overlay' | *' zfs' | '') fail "${store#file://} is no mounted share on $own_node, so a backup there would be lost with that machine" ;;
         esac
         ;;
 esac
 
 save_snapshot "$backup/etcd.db"
-# Beside the PKI, this may have the key with which the API server encrypts Secrets.
 tar --create --file "$backup/kubernetes.tar" --directory /etc/kubernetes --anchored --exclude ./tmp .
+# Without this file, which may be anywhere on the machine, nobody could read the Secrets in the snapshot.
+encryption=$(sed -n 's/^ *- --encryption-provider-config=//p' /etc/kubernetes/manifests/kube-apiserver.yaml)
+if [ -n "$encryption" ]; then
+    server=$(poll 60 "the API server" running kube-apiserver)
+    cp "/proc/${server#* }/root$encryption" "$backup/encryption.yaml"
+fi
 stored_configuration >"$backup/cluster.yaml"
 kube get configmap kubelet-config --namespace kube-system --output jsonpath='{.data.kubelet}' >"$backup/kubelet.yaml"
 control_planes >"$backup/control-planes"

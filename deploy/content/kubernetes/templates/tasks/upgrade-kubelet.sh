@@ -11,7 +11,6 @@ if [ "$(noted role)" = worker ]; then
 fi
 prepare_runtime
 import_new_images
-systemctl restart kubelet
-await_node "$version"
+restart_kubelet "$version"
 note kubelet-version "$version"
 find /opt/kubernetes -mindepth 1 -maxdepth 1 -name '1.*' ! -name "$version" -exec rm -r {} +

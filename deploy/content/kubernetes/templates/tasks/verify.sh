@@ -43,9 +43,9 @@ have_all_ended() {
 echo "$own_node" >nodes
 kube get nodes --no-headers --output 'custom-columns=:.metadata.labels.muster/machine,:.metadata.name' >known
 member() { awk -v uuid="$1" '$1 == uuid { print $2; found = 1 } END { exit !found }' known >>nodes || fail "$2 has no Node"; }
-{% for it in machines -%}
-{% if it.params["kubernetes-member"] | default(value="") == machine.labels.kubernetes -%}
-member {{ it.uuid | shell }} {{ it.name | shell }}
+{% for host in machines -%}
+{% if host.params["kubernetes-member"] | default(value="") == machine.labels.kubernetes -%}
+member {{ host.uuid | shell }} {{ host.name | shell }}
 {% endif -%}
 {% endfor -%}
 sort -u -o nodes nodes
