@@ -368,6 +368,7 @@ content-lab: payload
 kubernetes-lab: setup agent
 	$(timed) "make the machines for Kubernetes" $(scripts)/kubernetes-root.sh
 	$(timed) "get the programs of Kubernetes" $(scripts)/kubernetes-programs.sh
+	$(timed) "make the image of Keystone" $(scripts)/kubernetes-keystone.sh
 
 terraform-lab: setup
 	$(timed) "get OpenTofu" $(scripts)/opentofu.sh

@@ -2,7 +2,9 @@
 # A machine for Kubernetes: Debian with systemd as process 1, in namespaces of its own. Needs root.
 #
 #   kubernetes-machine.sh make DIR NAMESPACE BRIDGE ADDRESS/LENGTH ROUTER MAC
+#   kubernetes-machine.sh add-nic DIR BRIDGE ADDRESS/LENGTH    gives it a second NIC from its next boot on
 #   kubernetes-machine.sh boot DIR            boots it from its disk, and returns when systemd has started all units
+#   kubernetes-machine.sh is-on DIR           fails unless it runs
 #   kubernetes-machine.sh run DIR COMMAND…    runs a command in it, as root
 #   kubernetes-machine.sh kill DIR            cuts its power; only DIR is left of it
 #   kubernetes-machine.sh wipe DIR            cuts its power, and leaves its disk as after a new install
@@ -71,6 +73,12 @@ link set eth0 up
 address add $address broadcast + dev eth0
 route add default via $router
 IP
+    [ -e "$dir/second-cable" ] || return 0
+    read -r bridge address <"$dir/second-cable"
+    ip -netns "$namespace" link add name "$name-2" type veth peer name eth1 netns "$id"
+    ip -netns "$namespace" link set dev "$name-2" master "$bridge" up
+    ip -netns "$id" link set eth1 address "${mac/#52/56}" up
+    ip -netns "$id" address add "$address" broadcast + dev eth1
 }
 
 # Makes a cgroup in each hierarchy, and lists them in DIR/cgroups. In version 1 they are below those of the caller,
@@ -229,6 +237,7 @@ cut_power() {
         read -r namespace _ <"$dir/cable"
         # The kernel would take its time to remove the cable with the network.
         ip -netns "$namespace" link delete dev "$name" 2>/dev/null || true
+        ip -netns "$namespace" link delete dev "$name-2" 2>/dev/null || true
         ip netns delete "$id"
     fi
     if [ -e "$dir/cgroups" ]; then
@@ -251,7 +260,7 @@ wipe() {
     make_disk
 }
 
-[ $# -ge 2 ] || fail "usage: make|boot|run|kill|wipe DIR …"
+[ $# -ge 2 ] || fail "usage: make|add-nic|boot|is-on|run|kill|wipe DIR …"
 verb=$1
 dir=$(realpath --canonicalize-missing "$2")
 name=$(basename "$dir")
@@ -261,11 +270,13 @@ shift 2
 [ "$verb" = make ] || [ -e "$dir/cable" ] || fail "$dir is no machine; make it first"
 case $verb in
     make) make_machine "$@" ;;
+    add-nic) echo "$*" >"$dir/second-cable" ;;
     boot) boot ;;
+    is-on) is_on ;;
     run) run "$@" ;;
     kill) cut_power ;;
     wipe) wipe ;;
     _start) start ;;
     _init) init ;;
-    *) fail "usage: make|boot|run|kill|wipe DIR …" ;;
+    *) fail "usage: make|add-nic|boot|is-on|run|kill|wipe DIR …" ;;
 esac

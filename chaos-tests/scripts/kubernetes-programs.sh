@@ -4,7 +4,8 @@
 #
 #   kubernetes-programs.sh [DIR]    DIR is ${XDG_CACHE_HOME:-$HOME/.cache}/muster/kubernetes if not given
 #
-# It leaves DIR/VERSION/{kubeadm,kubelet,kubectl,images.tar}, DIR/helm and DIR/etcdctl.
+# It leaves DIR/VERSION/{kubeadm,kubelet,kubectl,images.tar}, DIR/helm and DIR/etcdctl, and Debian 13's containerd
+# as DIR/containerd.tar.gz.
 #
 # The servers are not in the images, which only have links to them: machines and their containers see DIR as /opt/lab.
 # So an import takes a second, and all machines share one copy of each server in memory.
@@ -48,7 +49,9 @@ make_base() {
     mkdir -m 1777 "$base/tmp"
     for name in $("$base/bin/busybox" --list); do [ -e "$base/bin/$name" ] || ln -s busybox "$base/bin/$name"; done
     for name in ip{,6}tables{,-save,-restore}; do ln -s xtables-nft-multi "$base/usr/sbin/$name"; done
-    ln -s /opt/lab/{etcd,etcdctl,etcdutl} "$base/usr/local/bin"
+    ln -s /opt/lab/{etcd,etcdctl} "$base/usr/local/bin"
+    # A restore runs it in a container that does not have /opt/lab.
+    cp "$dir/etcdutl" "$base/usr/local/bin"
     cat >"$base/pause" <<'PAUSE'
 #!/bin/sh
 # Before an upgrade, kubeadm runs it with an argument, and waits for its end.
@@ -94,6 +97,8 @@ echo "kubernetes-programs: downloading etcd and the files of the images with apt
 apt_of trixie
 unpack "$work/etcd" etcd-server etcd-client
 keep "$dir" "$work/etcd/usr/bin" etcd etcdctl etcdutl
+unpack "$work/runtime" containerd
+tar --create --gzip --file "$dir/containerd.tar.gz" --directory "$work/runtime/usr" bin/{containerd,containerd-shim-runc-v2,ctr}
 apt_of bookworm
 make_base "$work/base"
 

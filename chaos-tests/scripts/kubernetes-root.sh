@@ -11,7 +11,7 @@ set -euo pipefail
 # Unpacking these on each machine would take most of the time of a test.
 installed=(ca-certificates containerd containernetworking-plugins curl iptables runc)
 # Machines really install these. The libraries that they need are there.
-left_to_install=(conntrack ethtool haproxy keepalived nftables socat)
+left_to_install=(conntrack ethtool gpg haproxy keepalived nftables socat)
 
 need debootstrap:debootstrap dpkg-scanpackages:dpkg-dev jq:jq
 begin "${1:-$cache/kubernetes-root}"

@@ -3,8 +3,9 @@
 //! Unlike a [`Container`](crate::lab::container::Container), such a machine has all cgroups that a kubelet needs, and a
 //! power cut also takes its addresses and packet filters. It does not boot again by itself after `reboot`.
 
+use std::fs::File;
 use std::net::Ipv4Addr;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use anyhow::{Context, Result, ensure};
@@ -15,6 +16,17 @@ use crate::project;
 
 /// Machines have the addresses from 10.77.0.201 on. Those above are free for shared addresses.
 const MAX_MACHINES: u8 = 40;
+
+/// Adds 10.78.0.0/24 to the switch, for the second NIC of each machine. Muster is not in this network.
+pub fn add_second_network(lab: &Lab) -> Result<()> {
+    for line in [
+        "link add br1 address 56:54:00:00:00:01 up type bridge mcast_snooping 0",
+        "address add 10.78.0.1/24 dev br1",
+    ] {
+        run(lab.on_switch("ip").args(line.split(' ')))?;
+    }
+    Ok(())
+}
 
 /// A machine with a disk of its own. Dropping it pulls the plug.
 #[derive(Debug)]
@@ -27,7 +39,7 @@ pub struct KubernetesMachine {
 }
 
 impl KubernetesMachine {
-    /// Plugs in the machine `mNUMBER`, and boots it.
+    /// Plugs in the machine `mNUMBER`, and boots it. Call [`add_second_network`] first.
     pub fn boot(lab: &Lab, number: u8) -> Result<Self> {
         ensure!(
             (1..=MAX_MACHINES).contains(&number),
@@ -48,16 +60,23 @@ impl KubernetesMachine {
             .arg(ROUTER.to_string())
             .arg(&machine.mac);
         run(&mut make)?;
+        let second = format!("10.78.0.{}/24", 200 + number);
+        run(machine.script("add-nic").args(["br1", &second]))?;
         machine.switch_on()?;
         Ok(machine)
     }
 
-    /// Boots the machine `mNUMBER`, makes it known to the cluster with the label `rack=r1`, and gives it the agent.
+    /// Boots the machine `mNUMBER`, makes it known to the cluster with a reservation and the label `rack=r1`, and
+    /// gives it the agent.
     pub fn enrolled(cluster: &Cluster, number: u8) -> Result<Self> {
         let machine = Self::boot(cluster.lab(), number)?;
         cluster.apply(&format!(
             "kind: machine\nname: {}\nmacs: ['{}']\nlabels: {{rack: r1}}\n",
             machine.name, machine.mac
+        ))?;
+        cluster.apply(&format!(
+            "kind: reservation\naddress: {}\nmachine: {}\n",
+            machine.address, machine.name
         ))?;
         machine.enroll(cluster)?;
         Ok(machine)
@@ -84,6 +103,11 @@ impl KubernetesMachine {
             .is_ok_and(|found| !found.is_empty())
     }
 
+    /// Whether it runs. It does not after a `reboot`.
+    pub fn is_on(&self) -> bool {
+        run(&mut self.script("is-on")).is_ok()
+    }
+
     /// Boots it from its disk, and waits until systemd has started all units.
     pub fn switch_on(&self) -> Result<()> {
         run(&mut self.script("boot")).map(drop).with_context(|| {
@@ -105,6 +129,12 @@ impl KubernetesMachine {
     /// Runs a script in it, as root.
     pub fn shell(&self, script: &str) -> Result<String> {
         run(self.script("run").args(["sh", "-ec", script]))
+    }
+
+    /// Imports an archive of container images, because the lab has no registry to pull from.
+    pub fn import_images(&self, archive: &Path) -> Result<()> {
+        let import = ["ctr", "--namespace", "k8s.io", "images", "import", "-"];
+        run(self.script("run").args(import).stdin(File::open(archive)?)).map(drop)
     }
 
     /// Runs `kubectl` on a control plane, as the administrator. A shell splits the arguments.

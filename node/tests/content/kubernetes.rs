@@ -17,6 +17,14 @@ const UNUSED: &str = "SC2034,SC2317,SC2329";
 /// A text that would break a script in which it was not quoted.
 const ODD: &str = "it's \" ` ( #";
 
+/// shellcheck is slow, and in the other tasks the params change only values, or the same lines as in these.
+const WITH_CHOICES: [&str; 4] = [
+    "kubernetes-runtime",
+    "kubernetes-manifests",
+    "kubernetes-make-passwords",
+    "kubernetes-install-charts",
+];
+
 const FOUNDED: &str = "192.0.2.9:6443 10.244.0.0/16 10.96.0.0/12 bridge";
 
 fn kubernetes() -> &'static Content {
@@ -24,7 +32,11 @@ fn kubernetes() -> &'static Content {
 }
 
 fn least_params() -> Value {
-    json!({"kubernetes-version": "1.33.4", "kubernetes-address": "192.0.2.9"})
+    json!({
+        "kubernetes-version": "1.33.4",
+        "kubernetes-address": "192.0.2.9",
+        "kubernetes-backup-url": "file:///mnt/backups",
+    })
 }
 
 /// All params with their examples. The balancer stands in place of the shared address.
@@ -48,6 +60,8 @@ fn site_with_files() -> Site {
         "kubernetes/1.33.4/kubectl",
         "kubernetes/1.33.4/images.tar",
         "kubernetes-arm64/helm",
+        "kubernetes-arm64/containerd/2.1.9/containerd.tar.gz",
+        "kubernetes-arm64/runc/1.3.3/runc",
         "manifests/network.yaml",
         "charts/shop.tgz",
     ] {
@@ -81,7 +95,6 @@ fn host(number: u8, record: &str, answer: &str) -> Value {
             "member": answer,
             "node": format!("m{number}"),
             "address": format!("192.0.2.1{number}"),
-            "network": "192.0.2.0/24",
         }),
     };
     json!({
@@ -99,6 +112,8 @@ fn script(site: &Site, task: &Task, machines: &[Value]) -> String {
         "job": {"id": 7, "machines": machines},
         "groups": {"cluster": machines},
         "pools": ["192.0.2.100-192.0.2.199"],
+        "reservations": [{"address": "192.0.2.7", "machine": "db1"}],
+        "delegate": {"name": "m1"},
         "outputs": {"member": "no", "token": ODD, "authority": ODD, "certificate_key": ODD},
     });
     let mut text = String::new();
@@ -116,13 +131,14 @@ fn shellcheck_accepts_all_tasks() {
     let dir = TempDir::new().unwrap();
     let mut files = vec![folder("kubernetes/templates/pod-network.sh")];
     for (case, params) in [("least", least_params()), ("examples", example_params())] {
-        set_params(&site, &params);
-        // shellcheck is slow, and in the other tasks the params change only values.
-        let has_choices = |it: &&Task| it.script.contains("{% for");
-        let tasks = kubernetes().tasks.iter();
-        for task in tasks.filter(|it| case == "least" || has_choices(it)) {
+        let secrets = json!({"kubernetes-backup-passphrase": ODD, "kubernetes-backup-curl": ODD});
+        set_params(&site, &merged(&params, &secrets));
+        for task in &kubernetes().tasks {
             let text = script(&site, task, &[host(1, "prod", "yes"), host(4, "", "")]);
             assert!(text.starts_with("#!/bin/sh\n"), "{text}");
+            if case == "examples" && !WITH_CHOICES.contains(&task.name.as_str()) {
+                continue;
+            }
             let file = dir.path().join(format!("{}-{case}", task.name));
             fs::write(&file, text).unwrap();
             files.push(file);
@@ -189,6 +205,10 @@ fn a_cluster_is_founded_only_without_a_record_and_with_all_answers() {
     let joining = json!({"kubernetes-may-found": false});
     let in_pool = json!({"kubernetes-address": "192.0.2.150"});
     let moved = merged(&founded, &json!({"kubernetes-address": "192.0.2.8"}));
+    let reserved = json!({"kubernetes-address": "192.0.2.7"});
+    let overlapping = json!({"kubernetes-pods": "10.0.0.0/8"});
+    let in_range = json!({"kubernetes-services": "192.0.0.0/16"});
+    let restoring = merged(&founded, &json!({"kubernetes-may-restore": true}));
     for (params, (number, record, answer), expected) in [
         (&none, (1, "", "no"), Ok("m1")),
         (&none, (4, "", ""), Err("these have not: m4")),
@@ -204,6 +224,13 @@ fn a_cluster_is_founded_only_without_a_record_and_with_all_answers() {
         (&founded, (2, "prod", "no"), Err("not founded again")),
         (&joining, (1, "", "no"), Err("There is no cluster")),
         (&in_pool, (1, "", "no"), Err("out of the pool")),
+        (&reserved, (1, "", "no"), Err("reserved for db1")),
+        (&overlapping, (1, "", "no"), Err("overlaps")),
+        (&in_range, (1, "", "no"), Err("is in 192.0.0.0/16")),
+        (&restoring, (4, "prod", "yes"), Ok("m1")),
+        (&restoring, (2, "prod", "no"), Ok("m1")),
+        (&restoring, (2, "prod", "yes"), Err("m2 still answers")),
+        (&restoring, (2, "prod", ""), Err("m2 is not in the job")),
         (&moved, (2, "prod", "yes"), Err("cannot change")),
     ] {
         let result = check(&site, params, &all_new_but(number, record, answer));

@@ -3,7 +3,7 @@
 use std::fs;
 
 use anyhow::{Result, ensure};
-use muster_chaos::lab::{content, payload};
+use muster_chaos::lab::content;
 
 use super::site::{NEW, OLD, Site};
 
@@ -15,7 +15,14 @@ pub fn a_worker_leaves_and_joins(site: &Site) -> Result<()> {
     site.worker().shell(
         "test ! -e /etc/kubernetes/kubelet.conf; test -z \"$(ctr -n k8s.io tasks list -q)\"",
     )?;
-    site.run("kubernetes-join m4")?;
+
+    site.text("params set kubernetes-node-address 10.77.0.204 --machine m4")?;
+    let job = site.order("kubernetes-join m4")?;
+    site.wait_for_failure(job, "bridge needs all Nodes in one network")?;
+    site.order_in_vain("kubernetes-leave m3", &format!("locked by job {job}"))?;
+    site.text("params unset kubernetes-node-address --machine m4")?;
+    site.retry(job, "m4")?;
+    site.finish(job)?;
     site.wait_until_whole()
 }
 
@@ -59,7 +66,7 @@ pub fn no_minor_version_is_skipped(site: &Site) -> Result<()> {
 }
 
 pub fn an_upgrade_takes_a_snapshot_and_reaches_all_machines(site: &Site) -> Result<()> {
-    site.upload_version(&payload::kubernetes()?, NEW)?;
+    site.upload_version(NEW)?;
     let job = site.run(&format!("{UPGRADE}={NEW}"))?;
     all_run(site, NEW)?;
 

@@ -2,20 +2,18 @@
 
 use anyhow::{Result, ensure};
 
-use super::site::{Site, eventually, fixture};
+use super::site::{CREATE, OLD, Site, eventually, fixture};
 use crate::TIMEOUT;
-
-const CREATE: &str = "kubernetes-create -l kubernetes=prod";
 
 /// The leader dies while the second control plane joins, and stays away until the job is done.
 pub fn a_cluster_is_created_while_the_leader_is_killed(site: &Site) -> Result<()> {
+    site.upload_version(OLD)?;
     let job = site.order(CREATE)?;
     eventually("m2 to begin its join", || {
-        let found: serde_json::Value = site.muster(&format!("jobs get {job}"))?.json()?;
         let has_begun = site.machines[1]
             .shell("test -e /var/lib/muster-kubernetes/cluster")
             .is_ok();
-        Ok(has_begun || found["phase"] != "running")
+        Ok(has_begun || site.phase(job)? != "running")
     })?;
     let leader = site.cluster.node(site.cluster.wait_leader(TIMEOUT)?);
     leader.kill()?;
@@ -28,6 +26,17 @@ pub fn a_cluster_is_created_while_the_leader_is_killed(site: &Site) -> Result<()
 pub fn a_pod_reaches_a_service_by_name(site: &Site) -> Result<()> {
     site.kubectl(&format!("apply -f {}", fixture("web.yaml").display()))?;
     site.wait_until_whole()
+}
+
+pub fn systemd_networkd_leaves_the_routes_to_pods(site: &Site) -> Result<()> {
+    let routes = site.worker().shell(
+        r"printf '[Match]\nName=eth1\n[Network]\nAddress=10.78.0.204/24\nLinkLocalAddressing=no\n' >/etc/systemd/network/eth1.network
+        systemctl start systemd-networkd
+        /lib/systemd/systemd-networkd-wait-online --interface eth1
+        ip route show root 10.244.0.0/16",
+    )?;
+    ensure!(routes.matches(" via 10.78.0.").count() == 3, "{routes}");
+    Ok(())
 }
 
 pub fn creating_it_again_changes_nothing(site: &Site) -> Result<()> {

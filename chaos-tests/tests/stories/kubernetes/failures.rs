@@ -50,7 +50,7 @@ pub fn the_machine_with_the_shared_address_is_replaced(site: &Site) -> Result<()
     site.wait_until_whole()
 }
 
-fn members_of_etcd(machine: &KubernetesMachine) -> Result<String> {
+pub fn members_of_etcd(machine: &KubernetesMachine) -> Result<String> {
     machine.shell(
         "cd /etc/kubernetes/pki/etcd
         /opt/lab/etcdctl --cacert ca.crt --cert server.crt --key server.key --command-timeout 60s member list",

@@ -1,17 +1,10 @@
 //! A real OpenStack service runs on the cluster, with a password that Muster has generated.
 
-use std::fs::File;
-use std::process::Command;
-
 use anyhow::{Context, Result, ensure};
-use muster_chaos::lab::{content, payload, run};
-use muster_chaos::project;
+use muster_chaos::lab::payload;
 use serde_json::json;
 
-use super::site::{Site, eventually, fixture};
-
-/// The machines that may run Keystone. A drain needs a second one.
-const HOSTS: [&str; 2] = ["m3", "m4"];
+use super::site::{Site, eventually};
 
 const VALUES: &str = r#"
 kind: template
@@ -48,20 +41,15 @@ pub fn keystone_issues_tokens_before_and_after_a_drain(site: &Site) -> Result<()
 }
 
 fn deploy(site: &Site) -> Result<()> {
-    for name in HOSTS {
-        import_image(site, name)?;
+    // A drain needs a second machine that may run it.
+    for machine in &site.machines[2..] {
+        machine.import_images(&payload::keystone_image()?)?;
+        let name = machine.name();
         site.text(&format!(
             "machines label {name} openstack-control-plane=enabled"
         ))?;
     }
-    let chart = site.scratch("keystone.tgz");
-    run(Command::new("tar")
-        .arg("-czf")
-        .arg(&chart)
-        .arg("-C")
-        .arg(fixture(""))
-        .arg("keystone"))?;
-    content::upload(&site.cluster, &chart, "charts/keystone.tgz")?;
+    site.upload_chart("keystone", "charts/keystone.tgz")?;
     site.cluster.apply(VALUES)?;
     let releases = json!([{
         "name": "keystone",
@@ -72,17 +60,6 @@ fn deploy(site: &Site) -> Result<()> {
     site.run(&format!(
         "kubernetes-charts -l kubernetes=prod --param kubernetes-charts={releases}"
     ))?;
-    Ok(())
-}
-
-/// The lab has no registry to pull from.
-fn import_image(site: &Site, machine: &str) -> Result<()> {
-    let script = project::file("chaos-tests/scripts/kubernetes-machine.sh");
-    run(Command::new(script)
-        .arg("run")
-        .arg(site.scratch(machine))
-        .args(["ctr", "--namespace", "k8s.io", "images", "import", "-"])
-        .stdin(File::open(payload::keystone_image()?)?))?;
     Ok(())
 }
 

@@ -25,6 +25,7 @@ const LIMIT: &str = "134217728";
 #[ignore = "needs the lab"]
 fn an_emulated_debian_13_worker_with_cgroup_v2_joins_and_runs_a_pod() -> Result<()> {
     let site = Site::prepare(1, 1, 1)?;
+    site.upload_version(OLD)?;
     // The worker has only one NIC.
     site.set("kubernetes-address", "10.77.0.250")?;
     site.run("kubernetes-create -l kubernetes=prod")?;

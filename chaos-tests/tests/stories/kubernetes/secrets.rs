@@ -3,6 +3,7 @@
 use anyhow::{Context, Result, ensure};
 use muster_chaos::lab::node::Node;
 
+use super::backup::PASSPHRASE;
 use super::site::Site;
 
 pub fn the_kubeconfig_opens_the_cluster_and_is_recorded(site: &Site) -> Result<()> {
@@ -60,7 +61,7 @@ pub fn no_log_has_a_key_or_a_token(site: &Site) -> Result<()> {
     let passwords = passwords
         .lines()
         .filter_map(|line| Some(line.split_once('=')?.1));
-    for secret in passwords.chain([client_key.trim(), "PRIVATE KEY-----"]) {
+    for secret in passwords.chain([client_key.trim(), PASSPHRASE, "PRIVATE KEY-----"]) {
         ensure!(!all.contains(secret), "a log has {secret}");
     }
     Ok(())

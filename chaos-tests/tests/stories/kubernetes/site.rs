@@ -1,22 +1,27 @@
-//! Three nodes, four machines, and what an operator does with them.
+//! Muster, machines with two networks behind a proxy, and what an operator does with them.
 
 use std::cell::RefCell;
 use std::fs;
 use std::net::Ipv4Addr;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
+use std::process::Command;
+use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use muster_chaos::lab::cluster::Cluster;
-use muster_chaos::lab::kubernetes_machine::KubernetesMachine;
+use muster_chaos::lab::kubernetes_machine::{KubernetesMachine, add_second_network};
 use muster_chaos::lab::node::Answer;
 use muster_chaos::lab::payload::{self, KUBERNETES_VERSIONS};
-use muster_chaos::lab::{content, wait_until};
+use muster_chaos::lab::{content, run, wait_until};
 use muster_chaos::project;
 use serde_json::Value;
 
-/// The address of the API.
-pub const SHARED: Ipv4Addr = Ipv4Addr::new(10, 77, 0, 250);
+use super::proxy::Proxy;
+
+pub const CREATE: &str = "kubernetes-create -l kubernetes=prod";
+/// The address of the API. The default route of the machines is in their other network.
+pub const SHARED: Ipv4Addr = Ipv4Addr::new(10, 78, 0, 250);
 /// The version with which the cluster is founded.
 pub const OLD: &str = KUBERNETES_VERSIONS[0];
 /// The version after its upgrade.
@@ -27,50 +32,68 @@ const PATIENCE: Duration = Duration::from_secs(600);
 pub struct Site {
     pub machines: Vec<KubernetesMachine>,
     pub cluster: Cluster,
+    pub proxy: Arc<Proxy>,
     /// The numbers of all jobs so far.
     pub jobs: RefCell<Vec<u64>>,
 }
 
 impl Site {
-    /// Does all that the manual asks for before `kubernetes-create`.
-    pub fn prepare() -> Result<Self> {
-        let programs = payload::kubernetes()?;
-        let cluster = Cluster::found(3)?;
+    /// Does all that the manual asks for before `kubernetes-create`, except for the uploads.
+    pub fn prepare(nodes: u8, machines: u8, control_planes: u8) -> Result<Self> {
+        let cluster = Cluster::found(nodes)?;
         cluster.upload_agent()?;
-        let machines = (1..=4).map(|number| KubernetesMachine::enrolled(&cluster, number));
+        cluster.apply(content::SUBNET)?;
+        add_second_network(cluster.lab())?;
+        let machines = (1..=machines).map(|number| KubernetesMachine::enrolled(&cluster, number));
         let site = Self {
             machines: machines.collect::<Result<_>>()?,
+            proxy: Proxy::start(cluster.lab())?,
             cluster,
             jobs: RefCell::default(),
         };
         let folder = project::file("deploy/content").display().to_string();
-        let install = ["content", "install", "kubernetes", "-f", &folder];
-        site.cluster.cli(&install)?.ok()?;
-        site.cluster.apply(content::SUBNET)?;
+        for pack in ["kubernetes", "operations"] {
+            site.cluster
+                .cli(&["content", "install", pack, "-f", &folder])?
+                .ok()?;
+        }
+        site.text(&format!("params set http-proxy {}", Proxy::url()))?;
         site.cluster
             .apply(&fs::read_to_string(fixture("site.yaml"))?)?;
         site.set("kubernetes-version", OLD)?;
         site.set("kubernetes-address", &SHARED.to_string())?;
-        site.upload_version(&programs, OLD)?;
         site.text("machines label -l rack=r1 kubernetes=prod --yes")?;
-        for name in ["m1", "m2", "m3"] {
+        for number in 1..=control_planes {
             site.text(&format!(
-                "machines label {name} kubernetes-role=control-plane"
+                "machines label m{number} kubernetes-role=control-plane"
             ))?;
         }
         Ok(site)
     }
 
-    pub fn upload_version(&self, programs: &Path, version: &str) -> Result<()> {
+    pub fn upload_version(&self, version: &str) -> Result<()> {
         for name in ["kubeadm", "kubelet", "kubectl", "images.tar"] {
-            let file = programs.join(version).join(name);
-            content::upload(
-                &self.cluster,
-                &file,
-                &format!("kubernetes/{version}/{name}"),
-            )?;
+            self.upload(&format!("{version}/{name}"))?;
         }
         Ok(())
+    }
+
+    /// Uploads a file of [`payload::kubernetes`] to where the workflows look for it.
+    pub fn upload(&self, path: &str) -> Result<()> {
+        let file = payload::kubernetes()?.join(path);
+        content::upload(&self.cluster, &file, &format!("kubernetes/{path}"))
+    }
+
+    /// Packs a folder of the fixtures, and uploads it.
+    pub fn upload_chart(&self, folder: &str, path: &str) -> Result<()> {
+        let chart = self.scratch("chart.tgz");
+        run(Command::new("tar")
+            .arg("-czf")
+            .arg(&chart)
+            .arg("-C")
+            .arg(fixture(""))
+            .arg(folder))?;
+        content::upload(&self.cluster, &chart, path)
     }
 
     pub fn control_planes(&self) -> &[KubernetesMachine] {
@@ -104,6 +127,16 @@ impl Site {
         .map(drop)
     }
 
+    /// Changes a part of a param in the profile of the cluster, and returns its value from before.
+    pub fn edit(&self, param: &str, change: impl FnOnce(&mut Value)) -> Result<String> {
+        let mut profile: Value = self.muster("profiles get kubernetes-prod")?.json()?;
+        let value = &mut profile["params"][param];
+        let before = value.to_string();
+        change(value);
+        self.set(param, &value.to_string())?;
+        Ok(before)
+    }
+
     /// A secure param in the profile of the cluster.
     pub fn secret(&self, param: &str) -> Result<String> {
         self.text(&format!("profiles secrets kubernetes-prod {param}"))
@@ -132,17 +165,46 @@ impl Site {
         Ok(job)
     }
 
+    /// Orders a job that must be refused with these words.
+    pub fn order_in_vain(&self, line: &str, words: &str) -> Result<()> {
+        let refusal = self.order(line).err().context("the job has started")?;
+        ensure!(format!("{refusal:#}").contains(words), "{refusal:#}");
+        Ok(())
+    }
+
+    /// Waits until a job has stopped, and `muster jobs get` gives these words as the reason.
+    pub fn wait_for_failure(&self, job: u64, words: &str) -> Result<()> {
+        ensure!(self.finish(job).is_err(), "job {job} is done");
+        let shown = self.text(&format!("jobs get {job}"))?;
+        ensure!(
+            shown.contains(words),
+            "no {words:?} in: {}",
+            self.story_of(job)?
+        );
+        Ok(())
+    }
+
+    pub fn retry(&self, job: u64, machine: &str) -> Result<()> {
+        self.text(&format!("jobs retry {job} {machine}")).map(drop)
+    }
+
+    pub fn phase(&self, job: u64) -> Result<Value> {
+        let mut found: Value = self.muster(&format!("jobs get {job}"))?.json()?;
+        Ok(found["phase"].take())
+    }
+
+    pub fn cancel(&self, job: u64) -> Result<()> {
+        self.text(&format!("jobs cancel {job}"))?;
+        eventually("the job to be cancelled", || {
+            Ok(self.phase(job)? == "cancelled")
+        })
+    }
+
     /// Runs a job that must stop with these words, and cancels it.
     pub fn run_in_vain(&self, line: &str, words: &str) -> Result<()> {
         let job = self.order(line)?;
-        ensure!(self.finish(job).is_err(), "{line} is done");
-        let story = self.story_of(job)?;
-        ensure!(story.contains(words), "no {words:?} in: {story}");
-        self.text(&format!("jobs cancel {job}"))?;
-        eventually("the job to be cancelled", || {
-            let found: Value = self.muster(&format!("jobs get {job}"))?.json()?;
-            Ok(found["phase"] == "cancelled")
-        })
+        self.wait_for_failure(job, words)?;
+        self.cancel(job)
     }
 
     /// All that somebody sees who may read a job.
@@ -165,7 +227,7 @@ impl Site {
         command.arg("--kubeconfig").arg(self.scratch("prod.conf"));
         command.arg("--cache-dir").arg(self.scratch("kubectl"));
         command.arg("--request-timeout=20s").args(line.split(' '));
-        slowly(line, || muster_chaos::lab::run(&mut command).map(Some))
+        slowly(line, || run(&mut command).map(Some))
     }
 
     /// One field of all Nodes, in the order of their names.
