@@ -102,6 +102,7 @@ fn host(number: u8, record: &str, answer: &str) -> Value {
         "uuid": format!("u{number}"),
         "labels": {"kubernetes": "prod", "kubernetes-role": role},
         "params": {"kubernetes-member": record},
+        "in_job": !answer.is_empty(),
         "outputs": outputs,
     })
 }
@@ -110,7 +111,7 @@ fn host(number: u8, record: &str, answer: &str) -> Value {
 fn script(site: &Site, task: &Task, machines: &[Value]) -> String {
     let variables = json!({
         "job": {"id": 7, "machines": machines},
-        "groups": {"cluster": machines},
+        "groups": {"cluster": machines, "control_planes": machines},
         "pools": ["192.0.2.100-192.0.2.199"],
         "reservations": [{"address": "192.0.2.7", "machine": "db1"}],
         "delegate": {"name": "m1"},

@@ -12,7 +12,7 @@ etcdctl() (
     container=$(running etcd) || { echo "etcd does not run on $(uname -n)" >&2 && exit 1; }
     keys=/etc/kubernetes/pki/etcd
     timeout 300 nsenter --mount --target "${container#* }" \
-        etcdctl --cacert $keys/ca.crt --cert $keys/healthcheck-client.crt --key $keys/healthcheck-client.key "$@"
+        etcdctl --cacert "$keys/ca.crt" --cert "$keys/healthcheck-client.crt" --key "$keys/healthcheck-client.key" "$@"
 )
 
 # save_snapshot FILE

@@ -26,16 +26,16 @@ report_certificates() {
 report_nodes() {
     kube get nodes --output wide
     columns=':.metadata.name,:.metadata.labels.muster/machine,:.status.nodeInfo.kubeletVersion,:.spec.unschedulable'
-    kube get nodes --no-headers --output "custom-columns=$columns"',:.status.conditions[?(@.status=="True")].type' >nodes
+    kube get nodes --no-headers --output "custom-columns=$columns"',:.status.conditions[?(@.status=="True")].type' >members
     while read -r host _ kubelet is_cordoned conditions; do
         case ,$conditions, in *,Ready,*) ;; *) fault "$host is not Ready" ;; esac
         case $conditions in *Pressure* | *NetworkUnavailable*) fault "$host reports $conditions" ;; esac
         [ "$is_cordoned" != true ] || fault "$host is cordoned"
         [ "$kubelet" = "v$version" ] || fault "The kubelet of $host has $kubelet, not v$version"
-    done <nodes
+    done <members
 {%- for member in groups.cluster %}
 {%- if member.params["kubernetes-member"] | default(value="") == machine.labels.kubernetes %}
-    grep -qF {{ member.uuid | shell }} nodes || fault {{ member.name | shell }}" is a member, but has no Node"
+    grep -qF {{ member.uuid | shell }} members || fault {{ member.name | shell }}" is a member, but has no Node"
 {%- endif %}
 {%- endfor %}
 }
@@ -77,4 +77,4 @@ fi
 report_etcd
 report_certificates
 stop_at_faults
-say "$cluster is healthy: $(wc -l <nodes) Nodes with $version, certificates valid until $(sort certificates | head -c 10)"
+say "$cluster is healthy: $(wc -l <members) Nodes with $version, certificates valid until $(sort certificates | head -c 10)"
