@@ -7,7 +7,8 @@ use muster_model::{
 use crate::order::{Configurable as _, Ending, Firmware, Notes, carry_out, configure};
 use crate::{Driver, Session, problem};
 
-const NEEDS_REDFISH: &str = "this needs Redfish, but the BMC is used by IPMI; run `muster machines bmc set` with an https:// address";
+/// Why a change cannot be made by IPMI.
+pub const NEEDS_REDFISH: &str = "this needs Redfish, but the BMC is used by IPMI; run `muster machines bmc set` with an https:// address";
 
 impl Session {
     /// The BIOS settings that are in effect, without passwords. Read the status first.

@@ -16,6 +16,7 @@ use muster_model::{
     Bmc, BmcCause, BmcHost, BmcIdentity, BmcProblem, BmcProtocol, Mac, Power, PowerStep, Sha256,
 };
 
+pub use changes::NEEDS_REDFISH;
 pub use ipmi::sol::Sol;
 use order::{Controller, Fence, Firmware, NotSet, Permit, Status, Unsent};
 
@@ -166,16 +167,21 @@ enum Driver {
     Ipmi(Box<ipmi::Ipmi>),
 }
 
+/// The protocol that is named. Without one, it is Redfish if a certificate was accepted.
+pub fn protocol_in_use(named: Option<BmcProtocol>, certificate: Option<Sha256>) -> BmcProtocol {
+    match (named, certificate) {
+        (Some(protocol), _) => protocol,
+        (None, Some(_)) => BmcProtocol::Redfish,
+        (None, None) => BmcProtocol::Ipmi,
+    }
+}
+
 impl Session {
     /// Sends nothing yet.
     pub fn new(target: Target) -> Self {
-        Self(match (target.protocol, target.certificate) {
-            (Some(BmcProtocol::Redfish), _) | (None, Some(_)) => {
-                Driver::Redfish(Box::new(redfish::Redfish::new(target)))
-            }
-            (Some(BmcProtocol::Ipmi), _) | (None, None) => {
-                Driver::Ipmi(Box::new(ipmi::Ipmi::new(target)))
-            }
+        Self(match protocol_in_use(target.protocol, target.certificate) {
+            BmcProtocol::Redfish => Driver::Redfish(Box::new(redfish::Redfish::new(target))),
+            BmcProtocol::Ipmi => Driver::Ipmi(Box::new(ipmi::Ipmi::new(target))),
         })
     }
 

@@ -16,6 +16,9 @@ const LOG_MAX: usize = 128 << 10;
 /// The last letters of the control sequences that move the cursor, erase, scroll and colour. All others are dropped.
 const DRAWING: &str = "@ABCDEFGHJKLMPSTXdfmr";
 
+/// The control code CAN, which ends any control sequence.
+const CANCEL: u8 = 0x18;
+
 /// Longer than any prefix of a token.
 const RECENT_MAX: usize = 16;
 
@@ -87,7 +90,13 @@ impl Terminal {
     }
 
     pub fn print(&mut self, output: &[u8]) {
-        self.parser.advance(&mut self.display, output);
+        for &byte in output {
+            // Noise can begin a sequence that never ends, and would hide all later output.
+            if matches!(byte, b'\r' | b'\n') {
+                self.parser.advance(&mut self.display, &[CANCEL]);
+            }
+            self.parser.advance(&mut self.display, &[byte]);
+        }
         let log = &mut self.display.log;
         if log.len() > LOG_MAX {
             let mut starts = log.len() - LOG_MAX / 8 * 7..log.len();
@@ -235,6 +244,15 @@ mod tests {
             };
             assert_eq!(copied.log(), shown, "{output:?}");
             assert_eq!(console.screen_text(), shown, "{output:?}");
+        }
+    }
+
+    #[test]
+    fn an_unfinished_sequence_hides_only_the_rest_of_its_line() {
+        for start in ["]0;", "Pq", "X", "^", "_"] {
+            let mut terminal = Terminal::new(TerminalCopy::default());
+            terminal.print(format!("a\x1b{start}noise\r\nKernel panic").as_bytes());
+            assert_eq!(terminal.log(), "a\nKernel panic", "{start}");
         }
     }
 

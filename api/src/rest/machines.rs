@@ -11,5 +11,6 @@ pub mod hosts;
 pub mod import;
 pub mod installs;
 pub mod power;
+pub mod redfish;
 pub mod rename;
 pub mod secrets;

@@ -150,3 +150,36 @@ async fn machines_with_the_same_controller_are_not_switched() {
         .await
         .expect(201);
 }
+
+fn update() -> Value {
+    json!({"artifact": "kernel", "component": "bios", "version": "2"})
+}
+
+#[tokio::test]
+async fn what_needs_redfish_is_refused_at_once_for_ipmi() {
+    let api = site().await;
+    let install = json!({"bootenv": "it", "virtual_media": true});
+    for (path, body) in [
+        ("/api/v1/machines/m1/install", install),
+        ("/api/v1/machines/m1/firmware/update", update()),
+        ("/api/v1/dry-run/machines/m1/firmware/update", update()),
+    ] {
+        let (_, why) = api.post(path, &body).await.problem(409);
+        assert!(why.contains("needs Redfish"), "{path}: {why}");
+    }
+    api.get("/api/v1/machines/m1/install").await.expect(404);
+    assert_eq!(order_of(&api, "m1").await, Value::Null);
+}
+
+#[tokio::test]
+async fn a_dry_run_lists_the_power_of_a_machine_once() {
+    let api = site().await;
+    let on = json!({"action": "on"});
+    api.post("/api/v1/machines/m1/power", &on).await.expect(201);
+    let unset = json!({"bmc": null});
+    let answer = api.patch("/api/v1/dry-run/machines/m1", &unset).await;
+    let report = answer.expect(200).json();
+    let items = report["items"].as_array().unwrap();
+    let of_power = items.iter().filter(|item| item["kind"] == "power");
+    assert_eq!(of_power.count(), 1, "{report}");
+}

@@ -137,7 +137,7 @@ class Tester:
         if name.endswith(("_machine_health", "_machine_firmware", "_bmc_events", "locate_machine")):
             node.name_controller()
         if name in ["apply_bios", "update_firmware"]:
-            node.name_controller()
+            node.name_redfish_bmc()
             node.call("PUT", f"{API}/artifacts/firmware/bios.bin", data=FILE)
         if name.endswith("_console"):
             node.name_controller()

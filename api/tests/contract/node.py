@@ -61,6 +61,7 @@ class Node:
         self.machine_numbers = itertools.count()
         self.silent = socket.socket(type=socket.SOCK_DGRAM)
         self.silent.bind(("127.0.0.1", 0))
+        self.silent_tcp = socket.create_server(("127.0.0.1", 0))
         # The document has no real key.
         make = "openssl req -x509 -newkey rsa:2048 -noenc -subj /CN=site -addext subjectAltName=DNS:muster.example.org"
         make += " -addext basicConstraints=CA:false -keyout site.key -out site.pem"
@@ -108,6 +109,11 @@ class Node:
         machine = {"name": f"pooled-{number}", "macs": [f"52:54:00:00:01:{number:02x}"], "labels": {"rack": "r1"}}
         self.call("POST", f"{API}/machines?force=true", json=machine)
         self.call("POST", f"{API}/pooled/offer", json={"pool": "ci", "machines": [machine["name"]]})
+
+    def name_redfish_bmc(self) -> None:
+        """Gives the example machine a Redfish BMC that never answers."""
+        bmc = {"address": f"https://127.0.0.1:{self.silent_tcp.getsockname()[1]}", "user": "root", "password": "any"}
+        self.call("PATCH", f"{API}/machines/m1", json={"bmc": bmc})
 
     def name_controller(self):
         """Gives the example machine a controller that never answers, so that an order stays open for some seconds."""

@@ -182,7 +182,12 @@ impl Client {
     ) -> Result<Answer, BmcProblem> {
         let mut headers = vec![self.credentials()];
         headers.extend(if_match.map(|etag| ("if-match", etag)));
-        let answer = self.exchange(method, path, body, headers).await?;
+        // The BMC may have closed the connection since its last answer. Only a read is safe to repeat.
+        let may_repeat = method == Method::GET && self.link.is_some();
+        let answer = match self.exchange(method, path, body, headers.clone()).await {
+            Err(_) if may_repeat => self.exchange(Method::GET, path, body, headers).await?,
+            answer => answer?,
+        };
         let needs_login = path.trim_end_matches('/') != ROOT.trim_end_matches('/');
         if answer.status == StatusCode::UNAUTHORIZED {
             self.token = None;
@@ -326,12 +331,7 @@ impl Client {
         let mut repeats = 0;
         for _ in 0..REQUESTS_MAX {
             self.log_in().await?;
-            let was_connected = self.link.is_some();
-            let answer = match self.ask(Method::GET, &path, None, None).await {
-                // The controller may have closed the connection since its last answer.
-                Err(_) if was_connected => continue,
-                answer => answer?,
-            };
+            let answer = self.ask(Method::GET, &path, None, None).await?;
             let pause = Duration::from_secs(repeats + 1).max(self.busy_for.unwrap_or_default());
             match (answer.status.as_u16(), moved_to(&answer)) {
                 (200, _) if answer.body.is_object() => return Ok(Some(Found { path, answer })),

@@ -6,7 +6,7 @@ use std::time::Duration;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD_NO_PAD;
 use bytes::Bytes;
-use http::{HeaderMap, Request, StatusCode};
+use http::{HeaderMap, Request, StatusCode, Version};
 use http_body_util::{BodyExt as _, Full, Limited};
 use hyper::client::conn::http1::{Builder, SendRequest};
 use hyper_util::rt::TokioIo;
@@ -45,6 +45,7 @@ pub struct Link {
 pub struct Answer {
     pub status: StatusCode,
     pub headers: HeaderMap,
+    version: Version,
     /// Null if it is not JSON. Show none of its messages: they may have the password.
     pub body: Value,
     /// The message of its error or its task, without secrets.
@@ -117,6 +118,7 @@ impl Link {
             Ok::<_, Box<dyn std::error::Error + Send + Sync>>(Answer {
                 status: head.status,
                 headers: head.headers,
+                version: head.version,
                 message: message_of(&body).map(|it| masked(it, &secrets)),
                 body,
             })
@@ -261,8 +263,11 @@ impl Answer {
 
     /// Whether its connection takes another request.
     pub fn keeps_connection(&self) -> bool {
-        self.header("connection")
-            .is_none_or(|it| !it.eq_ignore_ascii_case("close"))
+        let connection = self.header("connection").unwrap_or_default();
+        match self.version {
+            Version::HTTP_10 => connection.eq_ignore_ascii_case("keep-alive"),
+            _ => !connection.eq_ignore_ascii_case("close"),
+        }
     }
 
     /// The text of a header.

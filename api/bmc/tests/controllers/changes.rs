@@ -235,3 +235,10 @@ async fn virtual_media_replace_the_old_iso_and_only_ours_is_ejected() {
         }
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn an_update_is_followed_over_http_1_0() {
+    let bench = bench(Trap::None).await;
+    bench.controller().http_version = http::Version::HTTP_10;
+    bench.has_done(&carry_out(&bench, &update()).await, &["Update"]);
+}

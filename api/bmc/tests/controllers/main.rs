@@ -183,7 +183,8 @@ async fn answer(
         (controller.answer(&head, &body), controller.delay)
     };
     sleep(delay).await;
-    let mut response = Response::builder().status(reply.status);
+    let version = shared.lock().unwrap().http_version;
+    let mut response = Response::builder().status(reply.status).version(version);
     for (name, value) in reply.headers {
         response = response.header(name, value);
     }

@@ -77,6 +77,7 @@ pub struct Simulated {
     /// It redirects each path to the one with a slash at the end.
     pub redirects: bool,
     pub takes_only_sessions: bool,
+    pub http_version: http::Version,
     /// A path that it shows only with a licence.
     pub unlicensed: Option<&'static str>,
     /// Its `WWW-Authenticate` header.

@@ -21,8 +21,8 @@ use crate::App;
 use crate::prepare::{self, Proposed, Warning};
 use crate::query::Item;
 use crate::rest::machines::bios::wanted_bios;
-use crate::rest::machines::boot_iso;
 use crate::rest::machines::installs::labelling;
+use crate::rest::machines::{boot_iso, redfish};
 use crate::rest::objects::patch::Patch;
 use crate::rest::write::trial::{self, Report};
 
@@ -246,6 +246,7 @@ impl Action {
             }
             (Self::Power(request, batch), Object::Machine(machine)) => {
                 let order = request.command(app, rights, machine, batch)?;
+                redfish::check(app, rights, &order)?;
                 commands.push(allowed(order.into())?);
                 if app
                     .cluster
@@ -263,6 +264,7 @@ impl Action {
                 if batch.is_some() {
                     let netboot =
                         PowerCommand::netboot(machine.uuid, order.virtual_media, batch.clone());
+                    redfish::check(app, rights, &netboot)?;
                     commands.push(allowed(netboot.into())?);
                 }
                 if !is_needed(order, app, machine) {

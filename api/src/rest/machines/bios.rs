@@ -6,7 +6,7 @@ use axum::Json;
 use axum::extract::State;
 use muster_storage::access::{Rights, Target, Verb};
 use muster_storage::command::PowerCommand;
-use muster_storage::model::{BiosSettings, BmcChange, BmcProblem, Machine};
+use muster_storage::model::{BIOS_PARAM, BiosSettings, BmcChange, BmcProblem, Machine};
 use muster_types::cluster::Nothing;
 use muster_types::power::{self as api, Bios, BiosSetting, Power};
 use muster_types::{Code, Problem};
@@ -41,7 +41,14 @@ async fn show(
     Key(key): Key,
 ) -> Result<Json<Bios>, Problem> {
     let machine = machine(&app, &access.rights, &key)?;
-    let wanted = wanted_bios(&app, &access.rights, &machine)?;
+    access
+        .rights
+        .require(Verb::Firmware, &Target::machine(&machine))?;
+    // A wrong param must neither hide the present values, nor look as if nothing differed.
+    let wanted = app.cluster.read(|state| state.wanted_bios(&machine));
+    let wanted = wanted.unwrap_or_else(|wrong| {
+        BiosSettings::from([(BIOS_PARAM.to_owned(), wrong.to_string().into())])
+    });
     let conflict = |problem: BmcProblem| Problem::new(Code::Conflict, problem.detail);
     let session = app
         .controllers

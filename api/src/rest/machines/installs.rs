@@ -79,6 +79,7 @@ async fn order(
         attempts,
     };
     let netboot = PowerCommand::netboot(machine, virtual_media, None);
+    super::redfish::check(&app, caller.rights(), &netboot)?;
     let command = match power || virtual_media {
         true => Command::Many(vec![command, netboot.into()]),
         false => command,

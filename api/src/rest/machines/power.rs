@@ -7,7 +7,9 @@ use muster_input::Draft;
 use muster_storage::Command;
 use muster_storage::access::{Rights, Target, Verb};
 use muster_storage::command::{PowerCommand, PutMode};
-use muster_storage::model::{Bmc, BmcCause, BmcChange, FirmwareUpdate, Machine, ObjectKind};
+use muster_storage::model::{
+    Bmc, BmcCause, BmcChange, FirmwareUpdate, Machine, ObjectKind, PowerAction,
+};
 use muster_storage::state::PAUSED;
 use muster_types::cluster::Nothing;
 use muster_types::power::{self as api, NewBmc, NewPowerOrder, Power, PowerQuery, TriedBmc};
@@ -114,6 +116,7 @@ pub(super) async fn place(
     machine: Machine,
     command: PowerCommand,
 ) -> Result<Encoded<Power>, Problem> {
+    super::redfish::check(app, caller.rights(), &command)?;
     let location = location(&["machines", &machine.name, "power"]);
     let object = (ObjectKind::Machine, machine.name);
     conditions
@@ -146,10 +149,17 @@ async fn confirm_flash_ended(
     conditions: Conditions,
 ) -> Result<StatusCode, Problem> {
     let (machine, object) = object(caller.rights(), &app, &key)?;
-    let command = PowerCommand::ConfirmFlashEnded { machine };
-    conditions
-        .write(&app, caller, object, command.into())
-        .await?;
+    let command = Command::from(PowerCommand::ConfirmFlashEnded { machine });
+    permit::command(&app, caller.rights(), &command)?;
+    let power = app.cluster.read(|state| state.power_or_blank(machine));
+    if power.open_order().map(|order| order.action) == Some(PowerAction::Firmware) {
+        let (_, name) = object;
+        let detail = format!(
+            "Muster still follows the firmware update of `{name}`, which must not be interrupted; wait until `muster machines power status {name}` shows its end"
+        );
+        return Err(Problem::new(Code::Conflict, detail));
+    }
+    conditions.write(&app, caller, object, command).await?;
     Ok(DONE)
 }
 

@@ -2,7 +2,7 @@
 //!
 //! It is a path and not a parameter, because a node of 0.2.0 would ignore a parameter and write.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use axum::extract::{self, Request};
@@ -190,6 +190,12 @@ impl Progress {
             app.cluster
                 .read(|state| difference(rights, state, copy, &digests, change))
         };
+        // One write can change the power of a machine several times.
+        let mut listed = BTreeSet::new();
+        let changes = changes.filter(|change| match &change.subject {
+            Subject::Power(power) => listed.insert(power.machine),
+            _ => true,
+        });
         changes.filter_map(of).collect()
     }
 }

@@ -26,6 +26,10 @@ fn bios_drift_in_a_rack_is_shown_and_corrected() -> Result<()> {
         ] {
             machines(cluster, line)?.ok()?;
         }
+        cluster.apply("kind: profile\nname: global\nparams: {bios-settings: {Password: a}}\n")?;
+        let read = machines(cluster, "bios get p0")?;
+        ensure!(read.code == 0 && read.stdout.contains("Sriov"), "{read:?}");
+        ensure!(machines(cluster, "bios diff p0")?.code == 1);
         has_done(controllers, 0, &["bios", "shutdown", "on", "shutdown"])?;
         has_done(controllers, 1, &["bios", "on", "shutdown"])
     })
@@ -48,6 +52,7 @@ fn a_new_leader_follows_a_flash_and_nothing_cuts_the_power() -> Result<()> {
         for line in [
             "power off p0",
             "power cancel p0",
+            "power cancel p0 --flash-ended",
             "install p0 --bootenv installer --power",
             UPDATE,
         ] {

@@ -10,7 +10,7 @@ use muster_types::power::{APPLY_BIOS, Bios, GET_BIOS};
 use muster_types::values::to_json;
 use serde_json::json;
 
-use super::power::{ASK_WAIT, ASKED_AT_ONCE, Targets, selected, stored};
+use super::power::{ASK_WAIT, ASKED_AT_ONCE, NONE_SELECTED, Targets, selected, stored};
 use crate::resource::select::Selector;
 use crate::{Context, Error};
 
@@ -79,9 +79,7 @@ async fn read(context: &Context, machine: &str) -> Result<Bios, ClientError> {
 
 async fn diff(context: &Context, machines: &[String]) -> Result<(), Error> {
     if machines.is_empty() {
-        return Err(Error::NotFound(
-            "no such machine has a BMC; see `muster machines bmc set --help`".to_owned(),
-        ));
+        return Err(Error::NotFound(NONE_SELECTED.to_owned()));
     }
     let asked = futures::stream::iter(machines)
         .map(|machine| async move { (machine, read(context, machine).await) });

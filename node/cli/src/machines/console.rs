@@ -6,11 +6,12 @@ use std::io::{self, IsTerminal as _};
 use std::time::{Duration, Instant};
 
 use clap::Args;
-use muster_client::Call;
+use muster_client::{Call, Error as ClientError};
 use muster_types::consoles::{
     ConsoleInput, ConsoleQuery, GET_CONSOLE, SerialConsole, WRITE_CONSOLE,
 };
 use muster_types::machines::{GET_INSTALL, GET_REPORT};
+use muster_types::objects::GET_OBJECT;
 use muster_types::values::to_json;
 use uuid::Uuid;
 
@@ -39,6 +40,8 @@ pub struct ConsoleOptions {
 struct ConsoleClient<'a> {
     context: &'a Context,
     machine: &'a str,
+    /// Names the machine in requests.
+    key: String,
     id: Uuid,
 }
 
@@ -49,7 +52,7 @@ impl ConsoleClient<'_> {
             known_version,
             log: false,
         };
-        read(self.context, self.machine, query).await
+        read(self.context, &self.key, query).await
     }
 
     /// It is not tried again, because late keys could do harm.
@@ -60,9 +63,19 @@ impl ConsoleClient<'_> {
             keys,
             take_over,
         };
-        let call = Call::to(&WRITE_CONSOLE, &[self.machine]).body(&input);
+        let call = Call::to(&WRITE_CONSOLE, &[&self.key]).body(&input);
         self.context.client.send(call.newer().once()).await?;
         Ok(())
+    }
+}
+
+/// The UUID of a machine, which outlasts a rename. A user who cannot read it keeps the given name.
+async fn lasting_key(context: &Context, machine: &str) -> Result<String, Error> {
+    let call = Call::to(&GET_OBJECT, &["machines", machine]);
+    match context.client.json(call).await {
+        Ok(found) => Ok(found["uuid"].as_str().unwrap_or(machine).to_owned()),
+        Err(ClientError::Problem { .. }) => Ok(machine.to_owned()),
+        Err(error) => Err(error.into()),
     }
 }
 
@@ -107,6 +120,7 @@ pub async fn run(context: &Context, options: ConsoleOptions) -> Result<(), Error
     let client = ConsoleClient {
         context,
         machine,
+        key: lasting_key(context, machine).await?,
         id,
     };
     let console = client.watch(None).await?;

@@ -11,6 +11,7 @@ use muster_types::power::PowerQuery;
 use muster_types::values::to_json;
 use serde_json::{Value, json};
 
+use super::power::NONE_SELECTED;
 use crate::requests::pages;
 use crate::resource::list::search;
 use crate::resource::select::Selector;
@@ -106,7 +107,7 @@ impl BmcSelection {
         let call = search("machines", Some(&condition)).query("fields", field);
         let found = pages(context, call, None).await?;
         if found.is_empty() {
-            eprintln!("muster: no such machine has a BMC; see `muster machines bmc set --help`");
+            eprintln!("muster: {NONE_SELECTED}");
         }
         Ok(found.iter().map(|machine| machine[field].clone()).collect())
     }

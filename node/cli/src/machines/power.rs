@@ -26,6 +26,9 @@ use crate::resource::until;
 use crate::resource::write::Mode;
 use crate::{Context, Error, confirm};
 
+/// What a command says if it has no BMC to ask.
+pub const NONE_SELECTED: &str = "no machine with a BMC matches";
+
 /// How long a node may take to ask a controller.
 pub const ASK_WAIT: Duration = Duration::from_secs(60);
 
@@ -426,9 +429,7 @@ async fn status(
             all.iter().map(to_json).collect(),
             &["machine", "state", "seen_at", "problem"],
         )?,
-        (false, []) => {
-            eprintln!("muster: no such machine has a BMC; see `muster machines bmc set --help`")
-        }
+        (false, []) => eprintln!("muster: {NONE_SELECTED}"),
         (false, _) => context.printer.text(&table(&all))?,
     }
     let failed = Vec::from_iter(all.iter().filter(|it| fresh && it.problem.is_some()));
