@@ -12,6 +12,7 @@ mod dhcp;
 mod digests;
 mod impact;
 mod install_params;
+pub(crate) mod old_content;
 mod param_typos;
 mod ratcheting;
 mod records;

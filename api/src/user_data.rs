@@ -1,12 +1,12 @@
 //! Unpacks and checks user data when it is given. On the machine, cloud-init would skip what is broken and tell nobody.
 //!
-//! Formats that are not known here, such as a Talos config, pass. The checks of a bootenv decide what its OS can read.
+//! Formats that are not known here pass. The checks of a bootenv decide what its OS can read.
 
 mod encoding;
 mod multipart;
 mod part;
 
-use muster_input::read::Fault;
+use muster_input::read::{self, Fault};
 use serde_json::Value;
 
 /// User data as a machine can read it.
@@ -45,13 +45,16 @@ impl UserData {
     /// Reads what a user has sent. Compressed data may grow to `limit` bytes.
     pub fn read(given: &str, limit: usize) -> Result<Self, UserDataError> {
         let text = encoding::unpack(given, limit)?;
-        let start = text.trim_start();
+        let start = multipart::without_envelope(text.trim_start());
         if multipart::is_mime(start) {
             return multipart::read(start);
         }
         if start.starts_with('{') && start.contains("\"ignition\"") {
             check_ignition(&text)?;
             return Ok(Self::unchanged(start));
+        }
+        if is_talos(&text) {
+            check_yaml(&text)?;
         }
         Ok(part::read(&text, part::type_of(&text))?)
     }
@@ -62,6 +65,18 @@ impl UserData {
             warnings: Vec::new(),
         }
     }
+}
+
+fn is_talos(text: &str) -> bool {
+    part::type_of(text).is_none()
+        && text
+            .lines()
+            .any(|line| line.starts_with("version: v1alpha1"))
+}
+
+fn check_yaml(text: &str) -> Result<(), Fault> {
+    let faults = read::documents_within(text.as_bytes(), read::SMALL_ROOM).err();
+    faults.into_iter().flatten().next().map_or(Ok(()), Err)
 }
 
 fn check_ignition(text: &str) -> Result<(), UserDataError> {

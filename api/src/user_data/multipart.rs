@@ -19,6 +19,14 @@ pub fn is_mime(text: &str) -> bool {
     part::begins_with(text, "content-type:") || part::begins_with(text, "mime-version:")
 }
 
+/// Python can write the `From ` line of a mailbox before a message.
+pub fn without_envelope(text: &str) -> &str {
+    match text.split_once('\n') {
+        Some((first, rest)) if first.starts_with("From ") && is_mime(rest) => rest,
+        _ => text,
+    }
+}
+
 pub fn read(text: &str) -> Result<UserData, UserDataError> {
     let message = mailparse::parse_mail(text.as_bytes())?;
     let parts = Vec::from_iter(message.parts().filter(|part| part.subparts.is_empty()));
@@ -69,6 +77,10 @@ fn read_body(declared: &str, body: &[u8]) -> Result<Option<UserData>, Fault> {
     if used.is_none() && !text.trim().is_empty() {
         let warning =
             "line 1: cloud-init will not use this part; begin it with `#cloud-config` or `#!`";
+        data.warnings.push(warning.to_owned());
+    }
+    if used.is_some_and(|mime_type| !part::is_known(mime_type)) {
+        let warning = "header: cloud-init skips this `Content-Type` unless a part handler takes it; check its spelling";
         data.warnings.push(warning.to_owned());
     }
     if by_first_line == Some(part::JINJA) && used != by_first_line {

@@ -23,6 +23,15 @@ const FIRST_LINES: [(&str, &str); 8] = [
     ("#part-handler", "text/part-handler"),
 ];
 
+/// The other types that cloud-init handles.
+const OTHER_TYPES: [&str; 5] = [
+    "text/x-include-once-url",
+    "text/x-not-multipart",
+    "text/x-shellscript-per-boot",
+    "text/x-shellscript-per-instance",
+    "text/x-shellscript-per-once",
+];
+
 /// The lists to which Muster adds. Cloud-init drops the additions if the user's value is not a list.
 const SHARED_LISTS: [&str; 5] = [
     "bootcmd",
@@ -45,6 +54,10 @@ pub fn type_of(text: &str) -> Option<&'static str> {
     FIRST_LINES
         .into_iter()
         .find_map(|(prefix, mime_type)| begins_with(text, prefix).then_some(mime_type))
+}
+
+pub fn is_known(mime_type: &str) -> bool {
+    OTHER_TYPES.contains(&mime_type) || FIRST_LINES.iter().any(|(_, known)| *known == mime_type)
 }
 
 pub fn read(text: &str, mime_type: Option<&str>) -> Result<UserData, Fault> {
@@ -136,7 +149,7 @@ fn document(text: &str) -> Result<Option<Node>, Fault> {
     if let Some(second) = documents.get(1) {
         return Err(fault(
             second.line,
-            "cloud-init reads only one YAML document; remove the `---` before this",
+            "cloud-init reads only one YAML document; merge this one into the first, with each key once",
         ));
     }
     Ok(documents.pop().filter(|root| !root.is_nothing()))

@@ -14,8 +14,7 @@ async fn list(api: &Api, name: &str, client: &[&str]) -> Value {
     api.call("GET", &path, client, "").await.expect(200).json()
 }
 
-#[tokio::test]
-async fn only_content_packs_lose_their_newer_fields() {
+async fn site_with_newer_fields() -> Api {
     let api = Api::with_machines(1).await;
     let initrds = json!([{"name": "extra", "source": "artifact", "path": "vmlinuz"}]);
     let pack = json!({"name": "os", "version": "1.0.0",
@@ -31,7 +30,32 @@ async fn only_content_packs_lose_their_newer_fields() {
     let own =
         json!({"kind": "bootenv", "name": "own", "kernel": "vmlinuz", "named_initrds": initrds});
     api.apply(&json!([own])).await.expect(200);
+    api
+}
 
+#[tokio::test]
+async fn applying_an_old_export_keeps_the_newer_fields() {
+    let api = site_with_newer_fields().await;
+    let before = list(&api, "content", NEW).await;
+    let mut exported = list(&api, "content", OLD).await["items"][0].clone();
+    exported["kind"] = "content".into();
+    exported.as_object_mut().unwrap().remove("revision");
+    api.apply(&json!([exported])).await.expect(200);
+    let after = list(&api, "content", NEW).await;
+    for name in ["bootenvs", "declares", "tasks", "workflows"] {
+        assert_eq!(after["items"][0][name], before["items"][0][name]);
+    }
+
+    exported["version"] = "1.1.0".into();
+    exported["workflows"] = json!([]);
+    api.apply(&json!([exported])).await.expect(200);
+    let page = list(&api, "content", NEW).await.to_string();
+    assert!(!page.contains("final_file"), "{page}");
+}
+
+#[tokio::test]
+async fn only_content_packs_lose_their_newer_fields() {
+    let api = site_with_newer_fields().await;
     for (name, field, for_old, for_new) in [
         ("content", "purpose", 0, 1),
         ("content", "firmware", 0, 1),

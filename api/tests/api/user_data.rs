@@ -72,6 +72,7 @@ async fn user_data_is_unpacked() {
             CONFIG,
         ),
         (packed(&parts), parts.as_str()),
+        (format!("From nobody\n{parts}"), parts.as_str()),
         (BASE64_STANDARD.encode(CONFIG), CONFIG),
         (format!("\n{CONFIG}write_files:"), CONFIG),
     ];
@@ -117,6 +118,7 @@ async fn broken_user_data_is_refused_with_its_place() {
         (format!("{CONFIG}---\nlocale: C\n"), "one YAML document"),
         ("#cloud-config\nfqdn: {{ name }}\n".to_owned(), "line 2"),
         ("#cloud-config\n- nginx\n".to_owned(), "line 2"),
+        ("version: v1alpha1\nmachine: a: b\n".to_owned(), "line 2"),
         (packed("#".repeat(1 << 20)), "when it is unpacked"),
         (packed(CONFIG)[..24].to_owned(), "gzip data is damaged"),
         (multipart(&[CONFIG]).replace("--B", "--C"), "no parts"),
@@ -160,5 +162,18 @@ async fn a_tenant_sees_the_findings_about_its_own_input_and_no_others() {
             assert!(text.contains(words), "{words}: {text}");
         }
         assert!(!text.contains("internal.example"), "{text}");
+    }
+}
+
+#[tokio::test]
+async fn a_claim_warns_of_user_data_that_will_not_be_used() {
+    let api = site(1).await;
+    let misspelt = multipart(&[CONFIG]).replace("text/plain", "text/cloudconfig");
+    let mut order = order("");
+    for (given, is_first) in [(&*misspelt, true), (CONFIG, false), (&*misspelt, true)] {
+        order["user_data"] = given.into();
+        let text = api.post("/api/v1/claims", &order).await.expect(200).text;
+        assert_eq!(text.contains("skips this"), is_first, "{text}");
+        assert_eq!(text.contains("its first `user-data`"), !is_first, "{text}");
     }
 }

@@ -201,3 +201,18 @@ async fn a_pool_in_the_wrong_order_is_refused_with_the_right_one() {
         assert!(refusal.contains(advice), "{pool}: {refusal}");
     }
 }
+
+#[tokio::test]
+async fn a_job_gives_the_warnings_of_its_install() {
+    let api = Api::with_machines(1).await;
+    let objects = json!([
+        {"kind": "template", "name": "checks", "contents": "warning: the keys are exposed"},
+        {"kind": "bootenv", "name": "picky", "kernel": "vmlinuz", "installs": true, "checks": "checks"},
+        {"kind": "workflow", "name": "setup", "steps": [{"install": "picky"}]},
+    ]);
+    api.apply(&objects).await.expect(200);
+    let order = json!({"run": "setup", "machines": ["m1"]});
+    let job = api.post("/api/v1/jobs", &order).await.json();
+    let warnings = job["warnings"].to_string();
+    assert!(warnings.contains("the keys are exposed"), "{job}");
+}

@@ -10,7 +10,7 @@ use muster_types::Problem;
 use serde_json::Value;
 use uuid::Uuid;
 
-use crate::prepare::Applying;
+use crate::prepare::{Applying, old_content};
 use crate::rest::write::settle::machine_uuid;
 
 /// Returns for each object what to write, or its problem.
@@ -20,7 +20,10 @@ pub fn merged(
     set: &SetName,
     drafts: Vec<Draft>,
 ) -> Vec<Result<(Applying, Draft), Problem>> {
-    let merge = |draft| Applying::new(rights, state, set, draft);
+    let merge = |mut draft: Draft| {
+        old_content::complete(state, &mut draft);
+        Applying::new(rights, state, set, draft)
+    };
     let mut all: Vec<_> = drafts.into_iter().map(merge).collect();
     let good = all.iter_mut().flatten().map(|(_, draft)| draft);
     let machines = name_machines(state, good.collect());

@@ -85,8 +85,31 @@ async fn claim(
     let written = write(&app, caller.clone(), None, command(&order)).await;
     written.map_err(|problem| explained(&order, problem))?;
     let shown = held(&app, &caller, &order)?;
+    warnings.extend(ignored_secrets(&app, &order, &values));
     warnings.extend(super::changes::expiry_warning(&new, &shown));
     Ok(Json(Claim { warnings, ..shown }))
+}
+
+/// Warns if a repeated claim brings other secrets. The state cannot compare them, because they are encrypted.
+fn ignored_secrets(app: &App, order: &ClaimOrder, values: &Values) -> Option<String> {
+    let holder = &order.holder;
+    let stored = app.cluster.read(|state| {
+        let claim = state.claim(holder, &order.pool);
+        claim.map(|claim| claim.sealed.clone())
+    })?;
+    let keyring = app.cluster.keyring().ok()?;
+    let names = Vec::from_iter(stored.iter().filter_map(|(name, sealed)| {
+        let place = MachineClaim::place(holder, name);
+        let json = keyring.open_sealed(Purpose::Params, sealed, &place).ok()?;
+        let known: Value = serde_json::from_slice(&json).ok()?;
+        (*values.get(name)? != known).then_some(name.as_str())
+    }));
+    (!names.is_empty()).then(|| {
+        format!(
+            "the claim exists already, and keeps its first `{}`; choose another holder, or run `muster machines release --holder {holder}` first",
+            names.join("`, `")
+        )
+    })
 }
 
 fn command(order: &ClaimOrder) -> Command {

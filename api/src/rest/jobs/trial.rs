@@ -192,7 +192,7 @@ fn chosen<'a>(
 }
 
 /// Adds to the obstacles of the plan why machines could not boot the bootenvs of their steps. For a step with a
-/// condition, or one that an earlier machine will do, that is only a doubt.
+/// condition, or one that an earlier machine will do, that is only a doubt, as are the warnings of an install.
 pub async fn try_bootenvs(
     app: &App,
     caller: &Caller,
@@ -219,7 +219,11 @@ pub async fn try_bootenvs(
                 claim_params,
             )
             .await?;
-            let mut problems = tried.map(|(_, problems, _)| problems).unwrap_or_default();
+            let (_, mut problems, tried) = tried.unwrap_or_default();
+            for (machine, warning) in tried.warnings.into_iter().filter(|_| !is_boot_step) {
+                let why = format!("bootenv `{bootenv}`: {warning}");
+                doubts.entry(why).or_insert(machine);
+            }
             let has_agent = |state: &State| {
                 let arch = state.arch_of(state.machine_with_uuid(run.machine));
                 state

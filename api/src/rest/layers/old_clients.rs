@@ -10,15 +10,7 @@ use axum::response::Response;
 use muster_types::{Code, Problem};
 use serde_json::Value;
 
-/// The fields of a bootenv that 0.5.0 does not know.
-const BOOTENV_FIELDS: &[&str] = &["named_initrds", "final_file"];
-
-/// The same for each list in a content pack.
-const CONTENT_FIELDS: [(&str, &[&str]); 3] = [
-    ("bootenvs", BOOTENV_FIELDS),
-    ("declares", &["purpose"]),
-    ("tasks", &["locks_profile"]),
-];
+use crate::prepare::old_content::{adapt_bootenv, adapt_content, items_of};
 
 /// Rewrites the items of these lists, if an old client asks.
 pub async fn adapt(request: Request, next: Next) -> Result<Response, Problem> {
@@ -55,34 +47,6 @@ fn adapter_for(path: &str) -> Option<fn(&mut Value)> {
     }
 }
 
-fn adapt_content(content: &mut Value) {
-    for (list, fields) in CONTENT_FIELDS {
-        for object in items_of(content, list) {
-            remove(object, fields);
-        }
-    }
-    for workflow in items_of(content, "workflows") {
-        for list in ["steps", "always"] {
-            items_of(workflow, list).for_each(adapt_step);
-        }
-    }
-}
-
-/// A newer step stays as an empty one, so that a copy of its pack is refused and cannot run without it.
-fn adapt_step(step: &mut Value) {
-    remove(step, &["firmware"]);
-    if step["power"] == "shutdown" {
-        remove(step, &["power"]);
-    }
-}
-
-/// The site's own bootenvs stay whole, or an export would silently lose their fields.
-fn adapt_bootenv(bootenv: &mut Value) {
-    if bootenv.get("owned_by").is_some_and(Value::is_string) {
-        remove(bootenv, BOOTENV_FIELDS);
-    }
-}
-
 /// Leaves nothing to wait for, without calling the machine installed. It has booted, even if its power action failed.
 fn adapt_claim(claim: &mut Value) {
     for machine in items_of(claim, "machines") {
@@ -90,16 +54,5 @@ fn adapt_claim(claim: &mut Value) {
             machine["install"] = Value::Null;
             machine["power"] = Value::Null;
         }
-    }
-}
-
-fn items_of<'a>(object: &'a mut Value, list: &str) -> impl Iterator<Item = &'a mut Value> {
-    let items = object.get_mut(list).and_then(Value::as_array_mut);
-    items.into_iter().flatten()
-}
-
-fn remove(object: &mut Value, names: &[&str]) {
-    if let Some(fields) = object.as_object_mut() {
-        fields.retain(|name, _| !names.contains(&name.as_str()));
     }
 }

@@ -100,6 +100,12 @@ impl InstallOptions {
     }
 }
 
+/// None if the pack is not installed, or if the user cannot read it.
+pub async fn installed_version(context: &Context, name: &str) -> Option<String> {
+    let catalogs = super::catalogs(context, &Source::default()).await.ok()?;
+    Some(catalogs.installed.get(name)?.version.clone())
+}
+
 /// Installs the built-in content of this name, if there is such content and the cluster lacks it.
 pub async fn ensure(context: &Context, name: &str) -> Result<(), Error> {
     ensure_in(context, name, Mode::default()).await.map(drop)

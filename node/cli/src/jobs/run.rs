@@ -171,13 +171,18 @@ async fn provide(
     let found = catalog
         .iter()
         .find(|it| it.has(ObjectKind::Task, name) || it.has(ObjectKind::Workflow, name));
-    match found.filter(|_| older_nodes::reason(&missing) == Some(ProblemReason::UnknownTask)) {
-        None => Err(missing.into()),
-        Some(it) if mode.dry_run => Err(Error::NotFound(format!(
-            "`{name}` is not installed yet; the real run installs it, and so does `muster content install {}`",
-            it.name
+    let is_unknown = older_nodes::reason(&missing) == Some(ProblemReason::UnknownTask);
+    let Some(pack) = found.filter(|_| is_unknown).map(|pack| &pack.name) else {
+        return Err(missing.into());
+    };
+    match content::installed_version(context, pack).await {
+        Some(version) => Err(Error::NotFound(format!(
+            "the installed content pack `{pack}` {version} has no `{name}`; run `muster content upgrade {pack}`"
         ))),
-        Some(it) => content::ensure(context, &it.name).await,
+        None if mode.dry_run => Err(Error::NotFound(format!(
+            "`{name}` is not installed yet; the real run installs it, and so does `muster content install {pack}`"
+        ))),
+        None => content::ensure(context, pack).await,
     }
 }
 

@@ -193,7 +193,10 @@ fn of_expiring(claim: &ExpiringClaim) -> Finding {
         Some(obstacle) => (
             format!("{due}, but {obstacle}"),
             "its machines stay claimed while this lasts",
-            format!("find out who uses them, then release them or run {extend}"),
+            format!(
+                "find out who uses them, then release them or run {extend}; \
+                 after a restore, only a release or `muster machines transfer` ends the wait"
+            ),
         ),
     };
     found(Severity::Warning, "claims", finding, meaning, next).about("pool", pool)
