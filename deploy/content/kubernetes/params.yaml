@@ -42,7 +42,7 @@ default: 10.244.0.0/16
 schema:
   description: an IPv4 network
   type: string
-  pattern: '^([0-9]{1,3}\.){3}[0-9]{1,3}/[0-9]{1,2}$'
+  pattern: '^([0-9]{1,3}\.){3}[0-9]{1,3}/([12]?[0-9]|3[0-2])$'
   examples: [172.20.0.0/14]
 ---
 kind: param
@@ -52,7 +52,7 @@ default: 10.96.0.0/12
 schema:
   description: an IPv4 network
   type: string
-  pattern: '^([0-9]{1,3}\.){3}[0-9]{1,3}/[0-9]{1,2}$'
+  pattern: '^([0-9]{1,3}\.){3}[0-9]{1,3}/([12]?[0-9]|3[0-2])$'
   examples: [172.24.0.0/16]
 ---
 kind: param

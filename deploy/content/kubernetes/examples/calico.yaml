@@ -5,7 +5,7 @@ name: kubernetes-prod
 params:
   kubernetes-version: 1.34.3
   kubernetes-address: 192.0.2.9
-  kubernetes-pod-network: none
+  kubernetes-pod-network: "none"
   kubernetes-charts:
     - {name: calico, chart: charts/tigera-operator.tgz, namespace: tigera-operator, values: [calico-values], pod_network: true}
 ---

@@ -5,7 +5,7 @@ name: kubernetes-prod
 params:
   kubernetes-version: 1.34.3
   kubernetes-address: 192.0.2.9
-  kubernetes-pod-network: none
+  kubernetes-pod-network: "none"
   kubernetes-charts:
     - {name: cilium, chart: charts/cilium.tgz, namespace: kube-system, values: [cilium-values], pod_network: true}
 ---

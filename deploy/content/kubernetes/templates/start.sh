@@ -7,7 +7,7 @@ export LC_ALL=C PATH=$runtime_folder:/usr/local/sbin:/usr/local/bin:/usr/sbin:/u
 cd "$MUSTER_STEP"
 
 # The machine for which the task runs.
-{%- if machine.labels.kubernetes is undefined %}
+{%- if machine.labels.kubernetes | default(value="") == "" %}
 {{ throw(message="it belongs to no cluster; run `muster machines label " ~ machine.name ~ " kubernetes=NAME`") }}
 {%- endif %}
 name={{ machine.name | shell }}
