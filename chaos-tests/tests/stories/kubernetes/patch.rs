@@ -15,17 +15,24 @@ pub fn machines_are_patched_one_at_a_time(site: &Site) -> Result<()> {
     upload_runtime(site)?;
 
     let job = site.order("kubernetes-patch -l kubernetes=prod")?;
-    for machine in [&site.machines[0], site.worker()] {
-        eventually("a reboot", || {
-            Ok(!machine.is_on() || site.phase(job)? != "running")
+    for machine in &site.machines {
+        let must_reboot = ["m1", "m4"].contains(&machine.name());
+        eventually(&format!("the update of {}", machine.name()), || {
+            let is_updated = match must_reboot {
+                true => !machine.is_on(),
+                false => machine.shell("test -e /srv/updates/cordoned").is_ok(),
+            };
+            Ok(is_updated || site.phase(job)? != "running")
         })?;
-        ensure!(
-            !machine.is_on(),
-            "{} has not rebooted: {}",
-            machine.name(),
-            site.story_of(job)?
-        );
-        machine.switch_on()?;
+        if must_reboot {
+            ensure!(
+                !machine.is_on(),
+                "{} has not rebooted: {}",
+                machine.name(),
+                site.story_of(job)?
+            );
+            machine.switch_on()?;
+        }
     }
     site.finish(job)?;
 
