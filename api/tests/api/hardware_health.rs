@@ -23,7 +23,7 @@ async fn machines_are_found_by_health_and_firmware() {
         "firmware.bios%3D1.8.2",
         "firmware.components.version%3D1.8.2",
     ] {
-        let path = format!("/api/v1/machines?where={condition}");
+        let path = format!("/api/v1/search/machines?where={condition}");
         let found = api.get(&path).await.expect(200).json();
         assert_eq!(found["items"][0]["name"], "m1", "{condition}");
         assert_eq!(found["items"][1], Value::Null, "{condition}");
