@@ -137,7 +137,8 @@ mod tests {
     #[test]
     fn built_in_content_of_the_last_release_needs_no_newer_schema() {
         for content in Catalog::built_in().unwrap().iter() {
-            let is_new = ["kubernetes", "pools", "proxmox-ve", "talos"].contains(&content.name.as_str());
+            let is_new =
+                ["kubernetes", "pools", "proxmox-ve", "talos"].contains(&content.name.as_str());
             assert!(
                 is_new || muster_model::schema::needs(content) <= 5,
                 "{}",

@@ -32,7 +32,7 @@ const NOT_FOUND: i32 = 3;
 const ADDRESS: &str = "192.0.2.9";
 
 /// Commands that need other arguments, or that refuse in another way: the line, the exit code, and a part of the message.
-const BY_HAND: [(&str, i32, &str); 12] = [
+const BY_HAND: [(&str, i32, &str); 13] = [
     ("cluster replace typo typo", 4, "`typo` has not joined"),
     ("context remove typo", 2, "there is no context `typo`"),
     ("context use typo", 2, "there is no context `typo`"),
@@ -40,6 +40,11 @@ const BY_HAND: [(&str, i32, &str); 12] = [
     ("exec typo -- true", NOT_FOUND, "typo"),
     ("explain typo", 2, "`typo` is not a kind of object"),
     ("leases at 2h 192.0.2.9", NOT_FOUND, ADDRESS),
+    (
+        "machines bmc ssh typo --vendor dell --password-file /proc/version",
+        NOT_FOUND,
+        "typo",
+    ),
     ("machines label typo a=b", NOT_FOUND, "typo"),
     ("media mirror typo", 2, "no OS `typo`"),
     ("params unset a --profile typo", NOT_FOUND, "typo"),

@@ -96,6 +96,7 @@ async fn diff(context: &Context, machines: &[String]) -> Result<(), Error> {
                     json!({"machine": bios.machine, "name": setting.name, "value": setting.value, "wanted": setting.wanted})
                 }));
             }
+            Err(error) if machines.len() == 1 => return Err(error.into()),
             Err(error) => {
                 eprintln!("muster: {machine}: {error}");
                 unread += 1;

@@ -84,7 +84,7 @@ impl FirmwarePolls {
             if let Some(failure) = failure
                 && let Some(last) = self.last.get_mut(&reading.machine)
             {
-                tracing::debug!(machine = %reading.machine, %failure, "cannot read all firmware versions");
+                tracing::debug!(machine = %reading.machine, error = %failure, "cannot read all firmware versions");
                 // A missing licence or a broken component would be the same in an hour.
                 if reading.firmware.is_none() || failure.cause == BmcCause::Unreachable {
                     last.valid_until = now + AFTER_FAILURE;
