@@ -1,6 +1,18 @@
 // Reads the rules of a user, to leave out what would be refused. The nodes decide; this only saves dead buttons.
 
-export type Verb = 'read' | 'write' | 'delete' | 'install' | 'render' | 'secrets' | 'power' | 'run' | 'claim' | 'console' | 'firmware' | 'admin';
+export type Verb =
+  | 'read'
+  | 'write'
+  | 'delete'
+  | 'install'
+  | 'render'
+  | 'secrets'
+  | 'power'
+  | 'run'
+  | 'claim'
+  | 'console'
+  | 'firmware'
+  | 'admin';
 
 export interface Rule {
   verbs: string[];
