@@ -25,7 +25,7 @@ suites := python3 -B $(scripts)/suites
 .PHONY: build build-chaos build-bench deb rpm release agent console console-pictures demo demo-release demo-stop \
 	check test test-slow test-delivery test-docs suite suites suites-status suites-stop no-suite-due \
 	test-long test-content test-api test-media test-package test-upgrade test-firmware test-systems e2e-debian proof rules sim \
-	chaos fuzz bench bench-headline bench-dhcp bench-boot bench-jobs lint lint-console lint-licences lint-advisories lint-workflows fmt clean \
+	chaos fuzz bench bench-headline bench-dhcp bench-boot bench-jobs lint lint-console lint-shell lint-licences lint-advisories lint-workflows fmt clean \
 	root host demo-host rocksdb setup previous payload content-lab kubernetes-lab terraform-lab compile-tests package-lab
 
 # Building
@@ -267,12 +267,22 @@ lint-console: console
 		xargs -0 sha256sum | sha256sum); linted=$(console)/node_modules/.linted; \
 		[ "$$sum" = "$$(cat $$linted 2>/dev/null)" ] || { $(npm) run lint && echo "$$sum" >$$linted; }
 
-lint: rocksdb lint-console
+# Add each new script here. The content tests check the scripts that are templates.
+lint-shell:
+	@deploy/build/setup.sh gate
+	shellcheck --severity warning --shell bash --external-sources --source-path SCRIPTDIR \
+		$(addprefix deploy/media/,installer-checks.sh network-arguments.sh virtual-media.sh) \
+		$(addprefix $(scripts)/,kubernetes-debian-13.sh kubernetes-keystone.sh talosctl.sh) \
+		$(patsubst %,deploy/content/%/tests/*.sh,ignition proxmox-ve talos) \
+		chaos-tests/fixtures/kubernetes/*.sh chaos-tests/tests/stories/emulated/images/*.sh
+
+lint: rocksdb lint-console lint-shell
 	$(console)/node_modules/.bin/tsc --noEmit --allowJs --checkJs --strict --skipLibCheck --target es2022 --module es2022 \
 		api/src/rest/page/*.js
 	@deploy/build/setup.sh api
-	tools=$$($(scripts)/python-tools.sh) && $$tools/ruff check --no-cache $(scripts) && \
-		$$tools/mypy --strict --ignore-missing-imports --cache-dir /dev/null $(scripts)/*.py $(scripts)/suites/*.py
+	tools=$$($(scripts)/python-tools.sh) && $$tools/ruff check --no-cache $(scripts) chaos-tests/tests node/tests deploy/content && \
+		$$tools/mypy --strict --ignore-missing-imports --cache-dir /dev/null $(scripts)/*.py $(scripts)/suites/*.py \
+		deploy/content/*/templates/*.py
 	cargo fmt --all --check
 	deploy/build/light-client.sh
 	@! git grep --untracked -lE '#\[(tokio::)?test' -- storage/model/src api/types/src ':(glob)raft/tests/*.rs' || \
