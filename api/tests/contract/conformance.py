@@ -30,8 +30,8 @@ NOT_GENERATED |= {"get_console_host_key"}
 # These examples need a lease, a second node, a provider, an ISO or a file of a job. All others must succeed.
 REFUSED = {"get_lease", "delete_lease", "wait_for_lease", "delete_node", "fail_node", "replace_node"}
 REFUSED |= {"sign_on", "sign_off", "begin_sign_on", "finish_sign_on", "recognise_iso", "get_job_file"}
-# This one needs a BMC that answers.
-REFUSED |= {"locate_machine"}
+# This one needs a BMC that answers, but its dry run does not ask the BMC.
+REFUSED_UNLESS_DRY = {"locate_machine"}
 # These need a BMC that answers by Redfish.
 REFUSED |= {"get_bios", "confirm_flash_ended"}
 REFUSED |= {"get_console_host_key"}  # It needs a BMC with SSH.
@@ -122,7 +122,8 @@ class Tester:
                 [claim] = self.node.call("GET", f"{API}/claims").json()["items"]
                 body["body"] = {**body["body"], "id": claim["id"]}
             answer = self.send(operation.Case(**parameters, **body))
-            assert (answer.status_code >= 400) == (name in REFUSED), f"example: {answer.status_code} {answer.text}"
+            is_refused = name in REFUSED or described["operationId"] in REFUSED_UNLESS_DRY
+            assert (answer.status_code >= 400) == is_refused, f"example: {answer.status_code} {answer.text}"
         if name not in NOT_GENERATED:
             self.generate(operation, self.prepare(operation), body.get("body"))
 

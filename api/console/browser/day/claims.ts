@@ -116,7 +116,7 @@ async function extendsAndTransfersAClaim(tab: Tab) {
   await prepare('timed', ['timed-1']);
   await api('POST', '/pooled/offer', { pool: 'timed', machines: ['timed-1'] });
   await api('POST', '/claims', { pool: 'timed', holder: 'demo' });
-  await addUser('heir', ['admin']);
+  await addUser('successor', ['admin']);
   await tab.go('/console/machines/timed-1');
   await tab.press('Extend…');
   await fills(tab, 'Hours from now', '48');
@@ -126,10 +126,10 @@ async function extendsAndTransfersAClaim(tab: Tab) {
   await tab.sees('The claim is due to expire');
 
   await tab.press('Transfer…');
-  await fills(tab, 'New user', 'heir');
+  await fills(tab, 'New user', 'successor');
   await tab.press('Review…');
-  await tab.confirms('Transfer', 'muster machines transfer --holder demo --to heir');
-  await tab.sees('Its user is heir');
+  await tab.confirms('Transfer', 'muster machines transfer --holder demo --to successor');
+  await tab.sees('Its user is successor');
 }
 
 export const chapters = [
