@@ -300,9 +300,13 @@ const HEARING: Duration = Duration::from_millis(50);
 /// Notes when this node has caught up with the leader, and knows the time.
 async fn catch_up(parts: Arc<Parts>) {
     let node = &parts.node;
-    while parts.reads.barrier().await.is_err() {
+    while let Err(error) = parts.reads.barrier().await {
         if node.check_running().is_err() {
             return;
+        }
+        // A full or closed queue refuses without waiting. A loop that never waits could not be cancelled by a stop.
+        if matches!(error, Error::Overloaded) {
+            tokio::time::sleep(HEARING).await;
         }
     }
     let clock = node.memory.clock();
