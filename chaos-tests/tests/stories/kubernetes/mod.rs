@@ -13,11 +13,16 @@ mod proxy;
 mod secrets;
 mod site;
 
-use std::time::Instant;
+use std::path::Path;
+use std::time::{Duration, Instant};
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Error, Result, ensure};
+use muster_chaos::lab::wait_until;
 
 use self::site::Site;
+
+/// How long a failed chapter leaves its cluster standing, if `MUSTER_HOLD` asks for that.
+const HOLD: Duration = Duration::from_secs(3600);
 
 type Chapter = fn(&Site) -> Result<()>;
 
@@ -70,10 +75,27 @@ fn a_first_cluster_is_created_in_spite_of_mistakes() -> Result<()> {
 }
 
 fn tell(site: &Site, chapters: &[(&str, Chapter)]) -> Result<()> {
+    let mut failed = Vec::new();
     for (name, chapter) in chapters {
         let start = Instant::now();
-        chapter(site).with_context(|| format!("{}\n{name}", site.logs()))?;
+        if let Err(error) = chapter(site).with_context(|| format!("{}\n{name}", site.logs())) {
+            let Some(file) = std::env::var_os("MUSTER_HOLD") else {
+                return Err(error);
+            };
+            hold(Path::new(&file), &error)?;
+            failed.push(name);
+        }
         println!("{name}: {} s", start.elapsed().as_secs());
     }
+    ensure!(failed.is_empty(), "these chapters have failed: {failed:?}");
     Ok(())
+}
+
+/// Writes the error into the file, and waits until somebody has inspected the cluster and deleted the file.
+fn hold(file: &Path, error: &Error) -> Result<()> {
+    println!("{error:?}");
+    std::fs::write(file, format!("{error:?}\n"))?;
+    wait_until(&format!("{} to be deleted", file.display()), HOLD, || {
+        Ok((!file.exists()).then_some(()))
+    })
 }
