@@ -44,6 +44,18 @@ const POSTED_MAX: usize = 64 << 10;
 
 /// The user agent of UEFI firmware.
 const UEFI_HTTP_BOOT: &[u8] = b"UefiHttpBoot/";
+
+/// What marks the requests of loaders that find `Content-Length` only in this spelling.
+const CASE_SENSITIVE_LOADERS: [&[u8]; 4] = [
+    b"User-Agent: GRUB",
+    // Shims before September 2021, and the GRUB of the RHEL family, which call themselves as the firmware does.
+    b"User-Agent: UefiHttpBoot/",
+    // U-Boot with lwIP.
+    b"User-Agent: lwIP/",
+    // U-Boot with its own network stack sends no headers.
+    b" HTTP/1.0\r\n\r\n",
+];
+
 /// The revision of the state from which a file was rendered.
 const REVISION: HeaderName = HeaderName::from_static("muster-revision");
 
@@ -99,13 +111,13 @@ pub(super) async fn serve(listener: TcpListener, tree: Tree, stop: CancellationT
         let service = service_fn(move |request| answer(Arc::clone(&caller), request));
         let (mut builder, watcher, stop) = (builder.clone(), running.watcher(), stop.clone());
         let connection = async move {
-            let Some(Ok(is_grub)) = stop
-                .run_until_cancelled(timeout(IDLE, is_grub(&stream)))
+            let Some(Ok(wants_capitals)) = stop
+                .run_until_cancelled(timeout(IDLE, wants_capitals(&stream)))
                 .await
             else {
                 return Ok(());
             };
-            builder.title_case_headers(is_grub);
+            builder.title_case_headers(wants_capitals);
             let stream = TokioIo::new(Connection::new(stream, outbox));
             watcher
                 .watch(builder.serve_connection(stream, service))
@@ -127,13 +139,15 @@ pub(super) async fn serve(listener: TcpListener, tree: Tree, stop: CancellationT
     }
 }
 
-/// Whether the first request comes from GRUB, which reads `Content-Length` only in this spelling. Others get the names
-/// of headers in lower case, because scripts may rely on that.
-async fn is_grub(stream: &TcpStream) -> bool {
-    const AGENT: &[u8] = b"User-Agent: GRUB";
+/// Whether the first request comes from one of the [`CASE_SENSITIVE_LOADERS`]. Others get the names of headers in lower
+/// case, because scripts may rely on that.
+async fn wants_capitals(stream: &TcpStream) -> bool {
     let mut head = [0; 1024];
     let length = stream.peek(&mut head).await.unwrap_or(0);
-    head.windows(AGENT.len()).take(length).any(|it| it == AGENT)
+    let head = head.get(..length).unwrap_or_default();
+    CASE_SENSITIVE_LOADERS
+        .iter()
+        .any(|mark| head.windows(mark.len()).any(|part| part == *mark))
 }
 
 /// The next connection; none when the service stops.

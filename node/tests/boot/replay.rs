@@ -118,12 +118,23 @@ async fn every_url_that_was_asked_for_is_given_or_refused() {
 }
 
 #[tokio::test]
-async fn grub_gets_the_length_in_the_only_spelling_that_it_reads() {
+async fn loaders_get_the_length_in_the_only_spelling_that_they_read() {
     let site = site().await;
-    let mut stream = TcpStream::connect(site.address).await.unwrap();
-    let head = b"GET /media/ HTTP/1.1\r\nUser-Agent: GRUB 2.06\r\nConnection: close\r\n\r\n";
-    stream.write_all(head).await.unwrap();
-    let mut answer = String::new();
-    stream.read_to_string(&mut answer).await.unwrap();
-    assert!(answer.contains("\r\nContent-Length: "), "{answer}");
+    let of_agent = |agent: &str| {
+        format!("GET /media/ HTTP/1.1\r\nUser-Agent: {agent}\r\nConnection: close\r\n\r\n")
+    };
+    for (request, spelling) in [
+        (of_agent("GRUB 2.06"), "Content-Length"),
+        (of_agent("UefiHttpBoot/1.0"), "Content-Length"),
+        (of_agent("lwIP/2.2.0"), "Content-Length"),
+        ("GET /media/ HTTP/1.0\r\n\r\n".to_owned(), "Content-Length"),
+        (of_agent("curl/7.88.1"), "content-length"),
+    ] {
+        let mut stream = TcpStream::connect(site.address).await.unwrap();
+        stream.write_all(request.as_bytes()).await.unwrap();
+        let mut answer = String::new();
+        stream.read_to_string(&mut answer).await.unwrap();
+        let header = format!("\r\n{spelling}: ");
+        assert!(answer.contains(&header), "{request}{answer}");
+    }
 }
