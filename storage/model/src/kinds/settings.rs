@@ -128,6 +128,11 @@ pub struct Settings {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     #[schemars(extend("examples" = [false]))]
     pub record_consoles: bool,
+    /// The longest IP packet that TFTP sends, 576 to 1500 bytes. Set it if a tunnel lies between the nodes and the
+    /// machines. A PUT that leaves this out keeps it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(extend("examples" = [1420]))]
+    pub tftp_mtu: Option<u16>,
 }
 
 /// How much space artifacts may use, and how nodes check and remove them.
@@ -162,6 +167,12 @@ impl Settings {
     /// The least length of a password, unless another one is set (NIST SP 800-63B).
     pub const PASSWORD_MIN_LENGTH: u32 = 8;
 
+    /// Every IPv4 host accepts packets of this length (RFC 791). They hold TFTP's default block of 512 bytes.
+    const TFTP_MTU_MIN: u16 = 576;
+
+    /// The MTU of Ethernet. Firmware does not receive jumbo frames, even if the node can send them.
+    pub const TFTP_MTU_MAX: u16 = 1500;
+
     /// The settings of a new cluster with roles. They say what differs in an upgraded one, so exports say it too.
     pub fn with_roles() -> Self {
         Self {
@@ -175,6 +186,12 @@ impl Settings {
     pub fn is_balancer(&self, address: IpAddr) -> bool {
         let mut networks = self.balancers.iter().filter_map(|it| network(it));
         networks.any(|network| network.contains(&address.to_canonical()))
+    }
+
+    fn against_tftp_mtu(&self) -> Option<Rejection> {
+        let (least, most) = (Self::TFTP_MTU_MIN, Self::TFTP_MTU_MAX);
+        let is_valid = (least..=most).contains(&self.tftp_mtu?);
+        (!is_valid).then(|| invalid("tftp_mtu", &format!("must be {least} to {most}")))
     }
 
     fn against_access(&self, state: &State) -> Vec<Rejection> {
@@ -282,6 +299,7 @@ impl Default for Settings {
             dns_forwarders: Vec::new(),
             protect_in_use: false,
             record_consoles: false,
+            tftp_mtu: None,
         }
     }
 }
@@ -354,6 +372,7 @@ impl Kind for Settings {
             at_least_1("lease_secs", self.lease_secs),
             check_attempts("install_attempts", self.install_attempts).err(),
             at_least_1("artifacts.verify_secs", self.artifacts.verify_secs),
+            self.against_tftp_mtu(),
         ];
         let wrong = self.browser_origins.iter().filter(|it| !is_origin(it));
         let wrong = wrong.map(|origin| {
