@@ -14,6 +14,7 @@
 set -euo pipefail
 . "$(dirname "${BASH_SOURCE[0]}")/assemble.sh"
 
+[ "$debian_arch" = amd64 ] || { echo "debian: this image is only for x86_64; unset MUSTER_ARCH" >&2; exit 2; }
 need debootstrap:debootstrap "${image_tools[@]}"
 packages=(linux-image-amd64 systemd-sysv udev dbus iproute2 openssh-server fdisk)
 [ "${1:-}" != --virtual ] || { packages[0]=linux-image-cloud-amd64; shift; }

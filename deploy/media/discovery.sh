@@ -5,6 +5,7 @@
 #   discovery.sh [DIR [PACKAGE…]]
 #
 # writes DIR/vmlinuz and DIR/initrd.img. Each PACKAGE adds firmware that some cards need, as for installer.sh.
+# With MUSTER_ARCH=arm64 it is for such machines, and its kernel is DIR/Image.
 #
 # The system reads these kernel arguments:
 #   muster.image=PATH     the agent, as a file of a medium
@@ -15,10 +16,12 @@
 set -euo pipefail
 . "$(dirname "${BASH_SOURCE[0]}")/assemble.sh"
 begin "${1:-$cache/discovery}" "${@:2}" "$(cat "$(dirname "$0")/netboot.sh")"
-begin_initramfs linux-image-amd64
+begin_initramfs "linux-image-$debian_arch"
 . "$(dirname "$0")/netboot.sh"
 add_network "${@:2}"
 add_disk_drivers ipmi_{si,ssif,devintf} efivarfs vmd
+# The BMC of an arm64 server is usually on an I2C bus.
+[ "$debian_arch" = amd64 ] || add_modules i2c-{designware-platform,thunderx,xlp9xx}
 
 cat >"$root/init" <<'INIT'
 #!/bin/busybox sh
@@ -67,6 +70,6 @@ INIT
 chmod 755 "$root/init"
 
 pack initrd.img
-cp "$kernel" "$work/vmlinuz"
-finish vmlinuz initrd.img
-echo "discovery: made vmlinuz ($version) and initrd.img ($(stat -c %s "$dir/initrd.img") bytes) in $dir"
+cp "$kernel" "$work/$kernel_name"
+finish "$kernel_name" initrd.img
+echo "discovery: made $kernel_name ($version) and initrd.img ($(stat -c %s "$dir/initrd.img") bytes) in $dir"

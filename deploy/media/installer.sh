@@ -7,6 +7,7 @@
 # writes DIR/vmlinuz and DIR/initrd.img. DIR is ${XDG_CACHE_HOME:-$HOME/.cache}/muster/installer by default. The
 # installer has Debian's drivers for network cards and disk controllers. With --virtual it is smaller and has only
 # those for virtual machines. Each PACKAGE adds firmware that some cards need, for example firmware-bnx2x.
+# With MUSTER_ARCH=arm64 it is for such machines, and its kernel is DIR/Image.
 #
 # The installer reads these kernel arguments:
 #   muster.image=PATH    the artifact to write, raw or gzip (`.gz`). PATH?sha256=… chooses one version of it; by
@@ -30,8 +31,8 @@
 set -euo pipefail
 . "$(dirname "${BASH_SOURCE[0]}")/assemble.sh"
 
-package=linux-image-amd64
-[ "${1:-}" != --virtual ] || { package=linux-image-cloud-amd64; shift; }
+package=linux-image-$debian_arch
+[ "${1:-}" != --virtual ] || { package=linux-image-cloud-$debian_arch; shift; }
 begin "${1:-$cache/installer}" $package "${@:2}" "$(cat "$(dirname "$0")"/{netboot,network-arguments,installer-checks}.sh)"
 begin_initramfs $package
 . "$(dirname "$0")/netboot.sh"
@@ -41,8 +42,7 @@ add_disk_drivers ext4 crc32c_generic vfat nls_{cp437,ascii}
 add_modules bonding 8021q
 cp "$(dirname "$0")"/{network-arguments,installer-checks}.sh "$root/etc/"
 # busybox cannot change a GPT, finds only the first file system with a label, makes only FAT32, and unpacks slowly.
-unpack "$work/tools" fdisk util-linux dosfstools pigz \
-    $(LC_ALL=C apt-cache depends fdisk | sed -n '/libc6/d; s/^ *Depends: lib/lib/p')
+unpack "$work/tools" fdisk util-linux dosfstools pigz libblkid1 libuuid1 $(libraries_of fdisk)
 add_programs $(find "$work/tools" -regextype egrep -regex '.*bin/(sfdisk|blkid|partx|mkfs.fat|pigz)')
 
 cat >"$root/init" <<'INIT'
@@ -225,6 +225,6 @@ INIT
 chmod 755 "$root/init"
 
 pack initrd.img
-cp "$kernel" "$work/vmlinuz"
-finish vmlinuz initrd.img
-echo "installer: made vmlinuz ($version) and initrd.img ($(stat -c %s "$dir/initrd.img") bytes) in $dir"
+cp "$kernel" "$work/$kernel_name"
+finish "$kernel_name" initrd.img
+echo "installer: made $kernel_name ($version) and initrd.img ($(stat -c %s "$dir/initrd.img") bytes) in $dir"

@@ -4,7 +4,7 @@
 #   medium.sh [--rebuild] [--disk FILE] disk|live|discovery DIR [PACKAGE…]
 #
 # `disk` is the installer with disk.img.gz: a Debian with cloud-init, or the image FILE. `live` is the rescue system.
-# `discovery` is the discovery system, with the agent that $AGENT names.
+# `discovery` is the discovery system, with the agent that $AGENT names. $MUSTER_ARCH is x86_64, the default, or arm64.
 # DIR/about.txt says what the medium is. What was built is kept for the next time; --rebuild does not use it.
 set -euo pipefail
 here=$(dirname "${BASH_SOURCE[0]}")
@@ -59,20 +59,33 @@ take_disk() {
 
 # build NAME OPTION PACKAGE…: runs NAME.sh, and copies its files. $made is then the day on which they were made.
 build() {
-    local dir=$cache/built/$1
+    local dir=$built/$1
     [ -z "$rebuild" ] || rm -rf "$dir"
     "$here/$1.sh" $2 "$dir" "${@:3}" 7>&- | sed -u 's/to make it again, .*/for newer packages, add --rebuild/'
     cp "$dir"/* "$out"
     made=$(date -r "$dir/.stamp" +%F)
 }
 
+# agent_name: prints what $AGENT is called in about.txt. Fails unless it is a static program for the machines.
+agent_name() {
+    if [ "$debian_arch" = amd64 ]; then
+        ldd "$AGENT" 2>&1 | grep -Eq 'statically linked|not a dynamic' && "$AGENT" --version 2>/dev/null
+    else
+        # This host cannot run it.
+        LC_ALL=C readelf --file-header --program-headers "$AGENT" >"$work/headers" 2>/dev/null &&
+            grep -q 'Machine: *AArch64' "$work/headers" && ! grep -q INTERP "$work/headers" &&
+            grep -aqF 'usage: muster-agent' "$AGENT" && echo muster-agent
+    fi
+}
+
 # Debian's shim and GRUB, with which its kernel boots under Secure Boot.
 add_signed_loaders() {
-    local dir=$cache/built/signed
+    local dir=$built/signed
     if [ -n "$rebuild" ] || [ ! -e "$dir/grub.efi" ]; then
-        unpack "$work/signed" shim-signed grub-efi-amd64-signed
-        install -D -m 644 "$work/signed/usr/lib/shim/shimx64.efi.signed" "$dir/shim.efi"
-        install -m 644 "$work/signed/usr/lib/grub/x86_64-efi-signed/grubnetx64.efi.signed" "$dir/grub.efi"
+        use_target_packages
+        unpack "$work/signed" shim-signed "grub-efi-$debian_arch-signed"
+        install -D -m 644 "$work/signed/usr/lib/shim/shim$efi_arch.efi.signed" "$dir/shim.efi"
+        install -m 644 "$work"/signed/usr/lib/grub/*-efi-signed/"grubnet$efi_arch.efi.signed" "$dir/grub.efi"
     fi
     cp "$dir"/* "$out"
 }
@@ -82,23 +95,28 @@ grep -qsx ID=debian /etc/os-release && [ "$(dpkg --print-architecture)" = amd64 
         "get its archive from a release of Muster and run: muster media import FILE.tar"
 [ -z "$disk" ] || [ ${#firmware[@]} = $# ] ||
     refuse "with --disk, --package takes only firmware for the installer; set the param \`packages\` for the others"
+[ "$recipe" != disk ] || [ -n "$disk" ] || [ "$debian_arch" = amd64 ] ||
+    refuse "Muster builds its Debian image only for x86_64; get a cloud image for arm64, and add --disk FILE"
+[ "$debian_arch" = amd64 ] || need readelf:binutils
 work=$(mktemp -d -p "${TMPDIR:-/var/tmp}")
 trap 'rm -rf "$work"' EXIT
 [ -z "$disk" ] || take_disk
 
 # A build with other packages must not replace the files before they are copied.
-mkdir -p "$cache/built"
-exec 7>"$cache/built/.lock"
+built=$cache/built make_agent='make agent'
+[ "$debian_arch" = amd64 ] || built+=-$debian_arch make_agent+=-$debian_arch
+mkdir -p "$built"
+exec 7>"$built/.lock"
 flock --nonblock 7 || { echo "waiting for another build on this host"; flock 7; }
-[ -z "$rebuild" ] || rm -f "$cache/linux-image-amd64/.version"
+[ -z "$rebuild" ] || rm -f "$cache/linux-image-$debian_arch/.version"
 
 if [ "$recipe" = live ]; then
     build rescue '' "$@"
     echo "version: Debian 12 of $made" >"$out/about.txt"
 elif [ "$recipe" = discovery ]; then
     [ ${#firmware[@]} = $# ] || refuse "the discovery system takes only firmware with --package"
-    ldd "$AGENT" 2>&1 | grep -Eq 'statically linked|not a dynamic' && agent=$("$AGENT" --version 2>/dev/null) ||
-        refuse "$AGENT is not Muster's agent as a static program; in a clone of Muster, \`make agent\` builds it"
+    agent=$(agent_name) || refuse "$AGENT is not Muster's agent as a static program for ${MUSTER_ARCH:-x86_64};" \
+        "in a clone of Muster, \`$make_agent\` builds it"
     build discovery '' "$@"
     install -m 644 "$AGENT" "$out/muster-agent"
     echo "version: $agent, Debian 12 of $made" >"$out/about.txt"

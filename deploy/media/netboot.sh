@@ -12,13 +12,36 @@ add_disk_drivers() {
     add_modules "$@" hv_storvsc nvme mtip32xx virtio_blk xen-blkfront $(drivers 'ata|message|scsi')
 }
 
-# add_programs FILE…: adds programs to /sbin of `root`, with their libraries: those in $work/tools, or else the host's.
+# add_programs FILE…: adds programs to /sbin of `root`, with their libraries.
 add_programs() {
-    local library unpacked=$work/tools/usr/lib/x86_64-linux-gnu:$work/tools/lib/x86_64-linux-gnu
     install -D -t "$root/sbin" "$@"
+    if [ "$debian_arch" = amd64 ]; then add_host_libraries "$@"; else add_unpacked_libraries "$@"; fi
+}
+
+# add_host_libraries FILE…: adds the libraries of programs to `root`: those in $work/tools, or else the host's.
+add_host_libraries() {
+    local library unpacked=$work/tools/usr/lib/x86_64-linux-gnu:$work/tools/lib/x86_64-linux-gnu
     for library in $(LD_LIBRARY_PATH=$unpacked ldd "$@" | grep -o '/[^ ]* '); do
         install -D "$library" "$root${library#"$work/tools"}"
     done
+}
+
+# add_unpacked_libraries FILE…: the same for programs that this host cannot run. All libraries must be in $work/tools.
+# They go to /lib, where programs for arm64 also expect their loader.
+add_unpacked_libraries() {
+    local name library
+    for name in $(LC_ALL=C readelf --dynamic "$@" | sed -n 's/.*(NEEDED).*\[\(.*\)\]/\1/p'); do
+        [ ! -e "$root/lib/$name" ] || continue
+        library=$(find "$work/tools" -path "*/$cpu-linux-gnu/$name" -print -quit)
+        [ -n "$library" ] || { echo "$0: no unpacked package has the library $name" >&2; exit 1; }
+        install -D "$library" "$root/lib/$name"
+        add_unpacked_libraries "$library"
+    done
+}
+
+# libraries_of PACKAGE…: prints the packages of libraries that these need directly, except for the C library.
+libraries_of() {
+    LC_ALL=C apt-cache depends "$@" | sed -n '/libc6/d; s/^ *\(Pre\)\?Depends: lib/lib/p' | sort -u
 }
 
 # add_network PACKAGE…: adds the drivers of network cards to `root`, the firmware in these packages, and /etc/fetch.sh.
@@ -28,8 +51,17 @@ add_network() {
         unpack "$work/firmware" "$@"
         find "$work/firmware" -path '*lib/firmware' -exec cp -r {} "$root/lib/" \; -prune
     fi
-    # That of busybox is much slower.
-    add_programs /usr/bin/sha256sum
+    # The sha256sum of busybox is much slower.
+    if [ "$debian_arch" = amd64 ]; then
+        add_programs /usr/bin/sha256sum
+    else
+        need readelf:binutils
+        # shellcheck disable=SC2046 # A list of names.
+        unpack "$work/tools" coreutils libc6 zlib1g libzstd1 $(libraries_of coreutils)
+        add_programs "$work/tools/usr/bin/sha256sum"
+        # The NICs that are part of a chip depend on these, without naming them.
+        add_modules virtio_mmio $(drivers 'net/mdio|net/pcs|phy')
+    fi
     write_fetch
 }
 

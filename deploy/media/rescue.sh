@@ -4,7 +4,8 @@
 #   rescue.sh [DIR [PACKAGE…]]
 #
 # writes DIR/vmlinuz, DIR/initrd.img and DIR/root.squashfs. DIR is ${XDG_CACHE_HOME:-$HOME/.cache}/muster/rescue by
-# default. Each PACKAGE is installed too; it can be firmware.
+# default. Each PACKAGE is installed too; it can be firmware. With MUSTER_ARCH=arm64 the system is for such machines,
+# its kernel is DIR/Image, and its packages are only unpacked (bootstrap.sh).
 #
 # The initrd reads muster.urls and muster.token as the installer does (installer.sh), and these kernel arguments:
 #   muster.image=PATH    root.squashfs: an artifact, or /media/NAME/FILE
@@ -17,7 +18,8 @@ set -euo pipefail
 here=$(dirname "${BASH_SOURCE[0]}")
 . "$here/assemble.sh"
 
-need debootstrap:debootstrap mksquashfs:squashfs-tools
+need mksquashfs:squashfs-tools
+if [ "$debian_arch" = amd64 ]; then need debootstrap:debootstrap; else need depmod:kmod readelf:binutils; fi
 packages=(
     udev kmod openssh-server
     lvm2 mdadm cryptsetup-bin smartmontools nvme-cli hdparm fdisk gdisk parted xfsprogs btrfs-progs dosfstools gddrescue
@@ -31,7 +33,7 @@ begin "${1:-$cache/rescue}" "${packages[@]}" "${MIRROR:-}" "$(cat "$here"/{boots
 system=$work/system
 bootstrap "$system" "${packages[@]}"
 
-begin_initramfs linux-image-amd64
+begin_initramfs "linux-image-$debian_arch"
 . "$here/netboot.sh"
 add_network
 add_modules loop squashfs overlay bonding 8021q
@@ -78,13 +80,13 @@ exec switch_root /system /sbin/init
 INIT
 chmod 755 "$root/init"
 pack initrd.img
-cp "$kernel" "$work/vmlinuz"
+cp "$kernel" "$work/$kernel_name"
 
 # The drivers of the same kernel, without large ones that no repair needs.
 mkdir -p "$system/lib/modules"
 cp -r "$modules" "$system/lib/modules/"
 rm -rf "$system/lib/modules/$version"/kernel/{sound,drivers/{gpu,media,iio,comedi,staging,bluetooth,net/wireless}}
-chroot "$system" depmod "$version"
+if [ "$debian_arch" = amd64 ]; then chroot "$system" depmod "$version"; else depmod -b "$system" "$version"; fi
 rm -rf "$system"/usr/share/{info,locale}/*
 
 # These rules would start RAIDs and volume groups, change settings of disks, and rename the card that is in use.
@@ -135,5 +137,5 @@ ip address replace "$ip/${mask:-24}" dev "$interface"
 LEASE
 
 mksquashfs "$system" "$work/root.squashfs" -comp zstd -Xcompression-level 6 -quiet -no-progress
-finish vmlinuz initrd.img root.squashfs
-echo "rescue: made vmlinuz ($version), initrd.img and root.squashfs ($(stat -c %s "$dir/root.squashfs") bytes) in $dir"
+finish "$kernel_name" initrd.img root.squashfs
+echo "rescue: made $kernel_name ($version), initrd.img and root.squashfs ($(stat -c %s "$dir/root.squashfs") bytes) in $dir"

@@ -1,7 +1,7 @@
-arches: {x86_64: {}}
+arches: {x86_64: {kernel: vmlinuz}, arm64: {kernel: Image}}
 forms:
   - has: {root.squashfs: [], about.txt: []}
-    boot: {kernel: vmlinuz, initrds: [initrd.img], shim: shim.efi, grub: grub.efi}
+    boot: {kernel: '${kernel}', initrds: [initrd.img], shim: shim.efi, grub: grub.efi}
     version: [{file: about.txt, find: '(?m)^version: (.+)$'}]
     facts:
       # Older media lack this, and cannot use a bond or a VLAN.

@@ -72,7 +72,7 @@ fn the_systems_take_their_arguments() {
 #[test]
 fn the_scripts_leave_what_they_make_where_they_did() {
     let scratch = tempfile::tempdir().unwrap();
-    let nothing = "cache=/cache image_tools=()\nneed() { :; }\nbegin() { echo \"$1\"; exit; }\n";
+    let nothing = "cache=/cache debian_arch=amd64 image_tools=()\nneed() { :; }\nbegin() { echo \"$1\"; exit; }\n";
     fs::write(scratch.path().join("assemble.sh"), nothing).unwrap();
     for (call, dir) in [
         ("installer.sh", "/cache/installer"),
