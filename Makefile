@@ -22,7 +22,7 @@ nextest = $$(deploy/build/tool.sh cargo-nextest) nextest
 run_tests = $(nextest) run $(workspace) --run-ignored all
 suites := python3 -B $(scripts)/suites
 
-.PHONY: build build-chaos build-bench deb rpm release agent console console-pictures demo demo-release demo-stop \
+.PHONY: build build-chaos build-bench deb rpm release agent agent-arm64 console console-pictures demo demo-release demo-stop \
 	check test test-slow test-delivery test-docs suite suites suites-status suites-stop no-suite-due \
 	test-long test-content test-api test-media test-package test-upgrade test-firmware test-systems e2e-debian proof rules sim \
 	chaos fuzz bench bench-headline bench-dhcp bench-boot bench-jobs lint lint-console lint-shell lint-licences lint-advisories lint-workflows fmt clean \
@@ -46,6 +46,11 @@ build: host console agent
 agent:
 	cargo rustc $(LOCKED) --quiet --profile agent --package muster-agent -- -C target-feature=+crt-static
 	install -D -m 755 -C -t target/bin $(cargo_target)/agent/muster-agent
+
+# The same for arm64 machines, at target/bin/muster-agent-arm64. The gate does not need it.
+agent-arm64:
+	@deploy/build/setup.sh cross
+	deploy/build/agent-arm64.sh
 
 # The web console. The next build of `muster` has it.
 console := api/console
@@ -83,7 +88,7 @@ rpm: deb
 # What is published of a release, at target/release-artifacts: packages, programs, media, SBOM, licences, checksums.
 release: root host no-suite-due
 	@deploy/build/setup.sh
-	$(MAKE) build
+	$(MAKE) build agent-arm64
 	$(call build_program,release,muster-client)
 	rm -rf target/release-artifacts
 	deploy/build/release.sh $(released) target/release-artifacts
@@ -167,7 +172,7 @@ no-suite-due:
 # Other tests
 
 # The tests of the gate and of the suites, and the long ones but for the installs of Debian.
-test-long: payload previous compile-tests $(if $(TESTS),,test-content)
+test-long: payload previous agent-arm64 compile-tests $(if $(TESTS),,test-content)
 	$(timed) "run the tests" $(run_tests) --profile long $(or $(TESTS),-E 'not binary(content)')
 
 # The tests of content share one rendering of everything, so they run in one process.
@@ -186,9 +191,9 @@ test-package: setup previous agent
 	$(scripts)/test-package.sh "$$(deploy/build/previous.sh --kept)" $(checked)
 
 # The media of a release: built, packed, and imported into a node.
-test-media: root setup agent
+test-media: root setup agent agent-arm64
 	$(build_checked)
-	$(scripts)/test-media.sh $(checked) target/bin/muster-agent
+	$(scripts)/test-media.sh $(checked) target/bin/muster-agent target/bin/muster-agent-arm64
 
 stories = $(build_checked) && $(run_tests) --test stories
 
@@ -271,7 +276,7 @@ lint-console: console
 lint-shell:
 	@deploy/build/setup.sh gate
 	shellcheck --severity warning --shell bash --external-sources --source-path SCRIPTDIR \
-		$(addprefix deploy/media/,installer-checks.sh network-arguments.sh virtual-media.sh) \
+		deploy/build/agent-arm64.sh $(addprefix deploy/media/,installer-checks.sh network-arguments.sh virtual-media.sh) \
 		$(addprefix $(scripts)/,kubernetes-debian-13.sh kubernetes-keystone.sh talosctl.sh) \
 		$(patsubst %,deploy/content/%/tests/*.sh,ignition proxmox-ve talos) \
 		chaos-tests/fixtures/kubernetes/*.sh chaos-tests/tests/stories/emulated/images/*.sh

@@ -27,6 +27,8 @@ jobs:
           git config --global --add safe.directory "$GITHUB_WORKSPACE"
           grep --quiet --line-regexp --fixed-strings "version = \"${GITHUB_REF_NAME#v}\"" Cargo.toml ||
             { echo "Cargo.toml does not have the version of $GITHUB_REF_NAME" >&2; exit 1; }
+      - name: Add the target of the agent for arm64
+        run: rustup target add aarch64-unknown-linux-gnu
       - run: make release LOCKED=--locked
       - uses: actions/upload-artifact@v4
         with:

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Puts together what is published of a release: `make release` builds the binary and calls this.
 #
-#   release.sh BINARY DIR    leaves in DIR, which is empty or not there, the packages, the binary, the client, the agent,
+#   release.sh BINARY DIR    leaves in DIR, which is empty or not there, the packages, the binary, the client, the agents,
 #                            the media, what the binary is made of (CycloneDX), the licences, and the SHA-256 of each
 set -euo pipefail
 binary=$(realpath "$1")
@@ -17,7 +17,7 @@ name=muster-$version-$(uname -m)-linux
 work=$(mktemp -d -p "${TMPDIR:-/var/tmp}")
 trap 'rm -rf "$work"' EXIT
 
-echo "release: the packages, the binary, the client and the agent"
+echo "release: the packages, the binary, the client and the agents"
 deploy/build/check-portable.sh "$binary" target/bin/muster-client target/bin/muster-agent
 deploy/deb/build.sh "$binary" "$work/artifacts"
 deploy/rpm/build.sh "$work/artifacts"/*.deb "$work/artifacts"
@@ -25,9 +25,12 @@ install -m 755 "$binary" "$work/artifacts/$name"
 strip "$work/artifacts/$name"
 install -m 755 --strip target/bin/muster-client "$work/artifacts/${name/muster/muster-client}"
 install -m 755 target/bin/muster-agent "$work/artifacts/${name/muster/muster-agent}"
+arm64_agent=muster-agent-$version-aarch64-linux
+install -m 755 target/bin/muster-agent-arm64 "$work/artifacts/$arm64_agent"
 
 echo "release: the media"
 deploy/build/media.sh target/bin/muster-agent "$work/artifacts" "$version"
+deploy/build/media.sh target/bin/muster-agent-arm64 "$work/artifacts" "$version" arm64
 
 # cargo-cyclonedx writes beside the manifests.
 echo "release: what it is made of"
@@ -51,6 +54,6 @@ cat api/console/dist/site/assets/licences.txt >>"$work/artifacts/$name.licences.
 
 (cd "$work/artifacts" && sha256sum -- * >"$work/SHA256SUMS")
 install -m 644 -t "$dir" "$work/artifacts"/* "$work/SHA256SUMS"
-chmod 755 "$dir/$name" "$dir/${name/muster/muster-client}" "$dir/${name/muster/muster-agent}"
+chmod 755 "$dir/$name" "$dir/${name/muster/muster-client}" "$dir/${name/muster/muster-agent}" "$dir/$arm64_agent"
 echo "release: $dir has"
 ls -l "$dir"

@@ -9,6 +9,7 @@
 #   runner            the script that runs the suites
 #   api               `make test-api`
 #   package           the .deb and the RPM
+#   cross             the agent for arm64
 #   bench             what Muster is measured beside
 set -euo pipefail
 
@@ -24,6 +25,10 @@ runner=(
 package=(
     xz-utils        # packs the .deb
     rpm
+)
+cross=(
+    gcc-aarch64-linux-gnu
+    libc6-dev-arm64-cross
 )
 simulated=(
     util-linux      # unshare and flock
@@ -86,6 +91,7 @@ suites=(
     grub-pc-bin
     fdisk           # partitions an image of the tests
     squashfs-tools  # packs the rescue system
+    kmod            # lists its drivers, for arm64
     qemu-utils      # converts images
     rsyslog         # receives the audit record
     rsyslog-gnutls
@@ -114,13 +120,14 @@ case "${1:-all}" in
     build) wanted=("${build[@]}") ;;
     runner) wanted=("${build[@]}" "${runner[@]}") ;;
     package) wanted=("${build[@]}" "${package[@]}") ;;
+    cross) wanted=("${build[@]}" "${cross[@]}") ;;
     simulated) wanted=("${build[@]}" "${simulated[@]}") ;;
     bench) wanted=("${build[@]}" "${bench[@]}") ;;
     api) wanted=("${build[@]}" "${api[@]}") ;;
     demo) wanted=("${build[@]}" "${demo[@]}") ;;
     gate) wanted=("${build[@]}" "${demo[@]}" "${gate[@]}" "${api[@]}") ;;
     all) wanted=("${build[@]}" "${demo[@]}" "${gate[@]}" "${api[@]}" "${suites[@]}") ;;
-    *) echo "usage: $0 [build|simulated|demo|gate|all|runner|api|package|bench]" >&2; exit 2 ;;
+    *) echo "usage: $0 [build|simulated|demo|gate|all|runner|api|package|cross|bench]" >&2; exit 2 ;;
 esac
 
 # A program that shows that a package is there, however it was installed. Other packages must come from Debian,
