@@ -254,6 +254,9 @@ pub fn fact(state: &State, fact: &Fact) -> BootStep {
         Step::Offered { address } | Step::Bound { address } => {
             shown.address = Some(address.to_string())
         }
+        Step::Offered6 { address } | Step::Bound6 { address } | Step::OsBound6 { address } => {
+            shown.address6 = Some(address.to_string())
+        }
         Step::ProxyOffered => shown.proxy = Some(true),
         Step::ExternallyBound { address } => {
             shown.address = Some(address.to_string());
@@ -479,6 +482,13 @@ fn alert(state: &State, alert: &Alert) -> Value {
             address,
             by,
         } => json!({"node": node, "subnet": subnet, "address": address, "by": by}),
+        AlertKind::AddressDeclined {
+            subnet,
+            address,
+            client,
+        } => {
+            json!({"node": node, "subnet6": subnet, "address6": address, "client": client})
+        }
         AlertKind::Minority { since, until } => {
             json!({"node": node, "since": time(*since), "until": time(*until)})
         }

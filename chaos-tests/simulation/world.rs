@@ -242,6 +242,7 @@ impl World {
             key_hash: key.hash(),
             identifiers: Vec::new(),
             macs: Vec::new(),
+            addresses6: Vec::new(),
         };
         let command = Command::AddMember {
             member: Box::new(member),

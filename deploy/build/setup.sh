@@ -83,6 +83,7 @@ suites=(
     prometheus      # scrapes nodes of the tests; promtool checks deploy/monitoring
     isc-dhcp-server # servers whose leases Muster takes over, and gives back
     kea-dhcp4-server
+    isc-dhcp-relay  # relays DHCPv6
     dnsmasq-base
     tcpdump         # captures what they answer
     bind9-dnsutils  # dig
@@ -219,7 +220,7 @@ fi
 "${install[@]}" -qq "${missing[@]}" >/dev/null
 # And this keeps them from starting when the system does. Those that ran before are left alone.
 if command -v systemctl >/dev/null; then
-    for pair in rsyslog:rsyslog openipmi:openipmi ipmitool:ipmievd prometheus:prometheus etcd-server:etcd isc-dhcp-server:isc-dhcp-server kea-dhcp4-server:kea-dhcp4-server nginx-light:nginx tftpd-hpa:tftpd-hpa; do
+    for pair in rsyslog:rsyslog openipmi:openipmi ipmitool:ipmievd prometheus:prometheus etcd-server:etcd isc-dhcp-server:isc-dhcp-server isc-dhcp-relay:isc-dhcp-relay kea-dhcp4-server:kea-dhcp4-server nginx-light:nginx tftpd-hpa:tftpd-hpa; do
         [[ " ${missing[*]} " != *" ${pair%:*} "* ]] || systemctl disable --quiet "${pair#*:}" || true
     done
 fi

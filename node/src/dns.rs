@@ -23,6 +23,7 @@ use muster_storage::model::Zone;
 use parking_lot::Mutex;
 
 use crate::dhcp::Interfaces;
+use crate::ethernet::ipv6_addresses;
 use crate::service_address::{Service, ServiceAddresses};
 use answer::{Answer, Knowledge};
 use listen::Listener;
@@ -100,7 +101,7 @@ impl Server {
     /// The interfaces at which it should listen, and that have no address.
     pub fn absent_interfaces(&self) -> Vec<String> {
         match self.cluster.read(|state| state.serves_dns()) {
-            true => places::absent(&self.interfaces, &places::of_host()),
+            true => places::absent(&self.interfaces, &self.host_addresses()),
             false => Vec::new(),
         }
     }
@@ -162,17 +163,34 @@ impl Server {
 
     /// The addresses to listen at, and all service addresses. Both are empty while the site has no DNS.
     fn addresses(&self) -> (BTreeSet<IpAddr>, Vec<IpAddr>) {
-        let shared = self.cluster.read(|state| {
-            state
-                .serves_dns()
-                .then(|| state.service_addresses().to_vec())
-        });
+        let shared = self
+            .cluster
+            .read(|state| state.serves_dns().then(|| state.virtual_ips()));
         let Some(shared) = shared else {
             return (BTreeSet::new(), Vec::new());
         };
         let advertised = self.cluster.advertise();
-        let wanted = places::chosen(&self.interfaces, &places::of_host(), &shared, advertised);
-        (wanted, shared.iter().map(|it| it.addr().into()).collect())
+        let wanted = places::chosen(
+            &self.interfaces,
+            &self.host_addresses(),
+            &shared,
+            advertised,
+        );
+        (
+            wanted,
+            shared.iter().map(|network| network.addr()).collect(),
+        )
+    }
+
+    /// The IPv4 addresses of this host, and those in IPv6 subnets.
+    fn host_addresses(&self) -> Vec<places::Place> {
+        let mut ipv6 = ipv6_addresses::stable();
+        self.cluster
+            .read(|state| ipv6.retain(|entry| state.subnet6_with(entry.address).is_some()));
+        let ipv6 = ipv6
+            .into_iter()
+            .map(|entry| (entry.interface, entry.address.into()));
+        places::ipv4_of_host().into_iter().chain(ipv6).collect()
     }
 
     fn standing(&self) -> Standing {

@@ -2,6 +2,9 @@
 
 pub mod arp;
 pub mod frame;
+pub mod icmpv6;
+pub mod ipv6_addresses;
+pub mod ndp;
 
 use nix::ifaddrs::InterfaceAddress;
 

@@ -30,7 +30,7 @@ pub fn describe() {
     );
     describe_counter!(
         ALERTS,
-        "Troubles that this node told people of by an event `alert`, by trouble: foreign_server, address_in_use, minority, install_failed, boot_stalled, artifact_damaged, node_copied, power_failed, job_paused, wrong_host, claim_expiring, hardware_fault"
+        "Troubles that this node told people of by an event `alert`, by trouble: foreign_server, address_in_use, minority, install_failed, boot_stalled, artifact_damaged, node_copied, power_failed, job_paused, wrong_host, claim_expiring, hardware_fault, address_declined"
     );
     for outcome in OUTCOMES {
         counter!(INSTALLS, "outcome" => outcome.to_string()).increment(0);

@@ -5,6 +5,7 @@ pub mod alert;
 pub mod backups;
 pub mod boot;
 pub mod dhcp;
+pub mod dhcp6;
 pub mod dns;
 pub mod doctor;
 mod ethernet;

@@ -194,6 +194,12 @@ async fn run(data_dir: &Path, options: &ServeOptions, log: &Log) -> Result<(), E
             .clone()
             .run_until_cancelled_owned(dns.clone().serve()),
     );
+    let dhcp6 = crate::dhcp6::Server::new(cluster.clone(), &dhcp);
+    tokio::spawn(
+        stopping
+            .clone()
+            .run_until_cancelled_owned(dhcp6.clone().serve()),
+    );
     let minority = Minority::default();
     let agents = Agents::new(cluster.clone(), stopping.clone());
     let node_api = NodeApi {
@@ -206,6 +212,7 @@ async fn run(data_dir: &Path, options: &ServeOptions, log: &Log) -> Result<(), E
         inspector: Inspector {
             cluster: cluster.clone(),
             dhcp: dhcp.clone(),
+            dhcp6,
             dns,
             backups: backups.clone(),
             data_dir: data_dir.to_owned(),

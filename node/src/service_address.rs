@@ -9,13 +9,14 @@ mod choice;
 mod keeper;
 mod kernel;
 mod link;
+mod neighbor_socket;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::net::{IpAddr, Ipv4Addr};
+use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use ipnet::Ipv4Net;
+use ipnet::IpNet;
 use muster_raft::Cluster;
 use muster_storage::{NodeId, State};
 use muster_types::cluster::{ServiceAddress, UnableNode};
@@ -58,23 +59,25 @@ pub struct ServiceAddresses {
 /// A service without whose port a node goes on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Service {
+    /// Port 547.
+    Dhcp6,
     /// Port 53.
     Dns,
     /// Port 69.
     Tftp,
 }
 
-type Claims = BTreeMap<(Ipv4Addr, NodeId), (Claim, Instant)>;
+type Claims = BTreeMap<(IpAddr, NodeId), (Claim, Instant)>;
 
 impl ServiceAddresses {
     /// Whether a live node holds an address.
-    pub fn is_held(&self, address: Ipv4Addr) -> bool {
+    pub fn is_held(&self, address: IpAddr) -> bool {
         let claims = self.claims.lock();
         fresh(&claims, address).any(|(_, claim)| claim.holder.is_some())
     }
 
     /// Whether its holder is known to lack a file in its loader directory.
-    pub fn holder_lacks(&self, address: Ipv4Addr, name: &str) -> bool {
+    pub fn holder_lacks(&self, address: IpAddr, name: &str) -> bool {
         let claims = self.claims.lock();
         fresh(&claims, address)
             .filter_map(|(_, it)| it.loaders.as_ref())
@@ -91,15 +94,15 @@ impl ServiceAddresses {
         self.closed.lock().insert(service, addresses);
     }
 
-    fn is_closed(&self, service: Service, address: Ipv4Addr) -> bool {
+    fn is_closed(&self, service: Service, address: IpAddr) -> bool {
         let closed = self.closed.lock();
         closed
             .get(&service)
-            .is_some_and(|addresses| addresses.contains(&IpAddr::V4(address)))
+            .is_some_and(|addresses| addresses.contains(&address))
     }
 
     /// Whether this node holds it.
-    pub fn is_held_by(&self, node: NodeId, address: Ipv4Addr) -> bool {
+    pub fn is_held_by(&self, node: NodeId, address: IpAddr) -> bool {
         let claims = self.claims.lock();
         fresh(&claims, address).any(|(of, claim)| of == node && claim.is_of_holder())
     }
@@ -112,7 +115,7 @@ impl ServiceAddresses {
                 .map_or_else(|| node.to_string(), |it| it.name.clone())
         };
         let claims = self.claims.lock();
-        let status = |network: &Ipv4Net| {
+        let status = |network: &IpNet| {
             let claims = || fresh(&claims, network.addr());
             let unable = |(node, claim): (NodeId, &Claim)| {
                 Some(UnableNode {
@@ -130,7 +133,7 @@ impl ServiceAddresses {
                 other_host: claims().find_map(|(_, it)| Some(it.stranger?.to_string())),
             }
         };
-        state.service_addresses().iter().map(status).collect()
+        state.virtual_ips().iter().map(status).collect()
     }
 
     /// Waits a moment, until this node holds no address that another one could take. It must be draining.
@@ -172,7 +175,7 @@ impl ServiceAddresses {
                     Err(RecvError::Closed) => break,
                 },
                 _ = looks.tick() => {
-                    let wanted = cluster.read(|state| state.service_addresses().to_vec());
+                    let wanted = cluster.read(State::virtual_ips);
                     keepers.retain(|network, _| wanted.contains(network));
                     for network in wanted {
                         keepers.entry(network).or_insert_with(|| {
@@ -203,7 +206,7 @@ impl ServiceAddresses {
     }
 
     /// The claims of live peers.
-    fn of_peers(&self, cluster: &Cluster, address: Ipv4Addr) -> Vec<Claim> {
+    fn of_peers(&self, cluster: &Cluster, address: IpAddr) -> Vec<Claim> {
         let peers = cluster.peers();
         let is_live = |node| peers.iter().any(|it| it.id == node && it.live && !it.own);
         let claims = self.claims.lock();
@@ -212,7 +215,7 @@ impl ServiceAddresses {
     }
 }
 
-fn fresh(claims: &Claims, address: Ipv4Addr) -> impl Iterator<Item = (NodeId, &Claim)> {
+fn fresh(claims: &Claims, address: IpAddr) -> impl Iterator<Item = (NodeId, &Claim)> {
     let all = claims.range((address, NodeId(0))..=(address, NodeId(u64::MAX)));
     all.filter(|(_, (_, at))| at.elapsed() < FRESH)
         .map(|((_, node), (claim, _))| (*node, claim))

@@ -128,6 +128,7 @@ pub fn describe() {
     muster_raft::describe_metrics();
     muster_api::rest::describe_metrics();
     crate::dhcp::metrics::describe();
+    crate::dhcp6::describe();
     crate::dns::describe();
     crate::boot::metrics::describe();
     crate::minority::describe();

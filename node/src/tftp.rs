@@ -201,9 +201,9 @@ impl Servers {
     fn service_addresses_now(&self) -> BTreeSet<IpAddr> {
         let all = |state: &State| {
             state
-                .service_addresses()
+                .virtual_ips()
                 .iter()
-                .map(|it| it.addr().into())
+                .map(|network| network.addr())
                 .collect()
         };
         self.tree.cluster().read(all)

@@ -119,6 +119,7 @@ impl Options {
             key_hash,
             identifiers: Vec::new(),
             macs: Vec::new(),
+            addresses6: Vec::new(),
         }
     }
 

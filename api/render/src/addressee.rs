@@ -3,7 +3,7 @@
 //! A boot script is requested over plain HTTP, by a MAC that anybody can guess. So it contains the machine's private
 //! parts only if the request comes from an address of that machine.
 
-use std::net::{IpAddr, Ipv4Addr};
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
 use muster_storage::State;
 use muster_storage::model::{Lease, LeaseState, Machine, Subnet, SubnetMode};
@@ -12,9 +12,9 @@ use muster_storage::model::{Lease, LeaseState, Machine, Subnet, SubnetMode};
 /// machine has no other lease. In a network of another DHCP server, any address counts, unless the machine has a lease
 /// from this cluster in another network.
 pub fn is_of(state: &State, machine: &Machine, address: IpAddr) -> bool {
-    let IpAddr::V4(address) = address.to_canonical() else {
-        let others = !is_link_local(address) && is_foreign_network(state, None);
-        return others && !has_lease(state, machine);
+    let address = match address.to_canonical() {
+        IpAddr::V4(address) => address,
+        IpAddr::V6(address) => return is_of6(state, machine, address),
     };
     let lease = state.lease(address).map(|record| &record.object);
     let lease = lease.filter(|_| !state.is_proxied(address));
@@ -34,6 +34,19 @@ pub fn is_of(state: &State, machine: &Machine, address: IpAddr) -> bool {
     is_foreign_network(state, Some(address))
         && !has_lease(state, machine)
         && !has_other_reservation(state, machine, address)
+}
+
+/// In a subnet that DHCPv6 serves, only the addresses that are made from the MACs of the machine count. Elsewhere, a
+/// link-local address never does: any host can give itself one (RFC 4291 §2.5.6).
+fn is_of6(state: &State, machine: &Machine, address: Ipv6Addr) -> bool {
+    if state.served_subnet6(address).is_some() {
+        return state
+            .nic_at6(address)
+            .is_some_and(|mac| machine.macs.contains(&mac));
+    }
+    !address.is_unicast_link_local()
+        && is_foreign_network(state, None)
+        && !has_lease(state, machine)
 }
 
 /// Whether [`is_of`] accepts only addresses that this cluster has given to the machine.
@@ -59,11 +72,6 @@ fn has_other_reservation(state: &State, machine: &Machine, address: Ipv4Addr) ->
     })
 }
 
-/// Any host can give itself such an address (RFC 4291 §2.5.6).
-fn is_link_local(address: IpAddr) -> bool {
-    matches!(address, IpAddr::V6(address) if address.is_unicast_link_local())
-}
-
 fn is_held(lease: &Lease, machine: &Machine) -> bool {
     lease.machine == Some(machine.uuid) || lease.mac.is_some_and(|mac| machine.macs.contains(&mac))
 }
@@ -76,12 +84,12 @@ fn has_lease(state: &State, machine: &Machine) -> bool {
 }
 
 /// Whether another DHCP server manages the network of this address. If a subnet has the address, this is true unless
-/// the subnet's mode is `full`. For any other address, it is true only if no subnet has the mode `full`: a cluster that
-/// runs DHCP itself expects no machines outside its subnets.
+/// the subnet's mode is `full`. For any other address, it is true only if no subnet has the mode `full` and DHCPv6
+/// serves none: a cluster that runs DHCP itself expects no machines outside its subnets.
 fn is_foreign_network(state: &State, address: Option<Ipv4Addr>) -> bool {
     let is_ours = |subnet: &Subnet| subnet.mode == SubnetMode::Full;
     match address.and_then(|address| state.subnet_with(&[address], address)) {
         Some(subnet) => !is_ours(subnet),
-        None => !state.all::<Subnet>().any(is_ours),
+        None => !state.all::<Subnet>().any(is_ours) && !state.serves_dhcp6(),
     }
 }

@@ -74,8 +74,10 @@ pub fn nodes_for(cluster: &Cluster, client: Option<IpAddr>) -> (NodeView, Vec<No
 /// The address of a member in the network of a client, or else the one that it advertises.
 pub(crate) fn reached_at(state: &State, member: &Member, client: Option<IpAddr>) -> IpAddr {
     let there = client.and_then(|client| match client.to_canonical() {
-        IpAddr::V4(client) => member.address_in(&state.subnet_with(&[client], client)?.cidr),
-        IpAddr::V6(_) => None,
+        IpAddr::V4(client) => member
+            .address_in(&state.subnet_with(&[client], client)?.cidr)
+            .map(IpAddr::V4),
+        IpAddr::V6(client) => state.node_address6(member, client).map(IpAddr::V6),
     });
-    there.map_or(member.address, IpAddr::V4)
+    there.unwrap_or(member.address)
 }

@@ -334,6 +334,8 @@ answers! {
         pub node: Option<String> = "n1",
         /// The address that was offered or bound.
         pub address?: Option<String> = ADDRESS,
+        /// The IPv6 address that was offered or bound.
+        pub address6?: Option<String> = "2001:db8:77:0:5054:ff:fe00:50",
         /// True if another DHCP server hands out the addresses. An offer then has only boot data.
         pub proxy?: Option<bool>,
         /// The loader that was sent.

@@ -1,7 +1,7 @@
 //! Real `muster` processes, one per namespace, driven by the command line as an operator drives it.
 
 use std::fs;
-use std::net::Ipv4Addr;
+use std::net::{Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -97,7 +97,7 @@ impl Cluster {
         let peers: Vec<String> = self
             .nodes
             .iter()
-            .map(|node| format!("{}:{PEER_PORT}", node.address()))
+            .map(|node| SocketAddr::new(node.advertised(), PEER_PORT).to_string())
             .collect();
         self.add(&[
             "--join",

@@ -9,6 +9,7 @@ pub mod container;
 pub mod content;
 pub mod controllers;
 pub mod daemon;
+pub mod ipv6;
 pub mod kubernetes_machine;
 pub mod machine;
 pub mod machine_disk;
@@ -23,7 +24,7 @@ pub mod socket;
 use std::ffi::OsStr;
 use std::fs::{self, File};
 use std::io::Write;
-use std::net::Ipv4Addr;
+use std::net::{IpAddr, Ipv4Addr};
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
@@ -34,6 +35,8 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, anyhow, bail, ensure};
 use nix::sched::{CloneFlags, setns};
 use nix::unistd::geteuid;
+
+use ipv6::Families;
 
 /// The lab's network; hosts have /24 addresses in it, and the switch is its router.
 pub const NETWORK: &str = "10.77.0.0/24";
@@ -51,6 +54,7 @@ struct Inner {
     /// What every namespace of this lab starts with.
     prefix: String,
     dir: PathBuf,
+    families: Families,
     serial: AtomicU32,
     cleaner: Child,
 }
@@ -67,6 +71,11 @@ pub struct Host {
 impl Lab {
     /// Makes a switch with nothing plugged in. Needs root.
     pub fn new() -> Result<Self> {
+        Self::with(Families::Ipv4)
+    }
+
+    /// As [`Lab::new`], for hosts with addresses of these families.
+    pub fn with(families: Families) -> Result<Self> {
         static LABS: AtomicU32 = AtomicU32::new(0);
         ensure!(
             geteuid().is_root(),
@@ -85,6 +94,7 @@ impl Lab {
         let lab = Self(Arc::new(Inner {
             prefix: format!("{name}-"),
             dir,
+            families,
             serial: AtomicU32::new(0),
             cleaner,
         }));
@@ -96,7 +106,10 @@ impl Lab {
             &switch,
             "link add br0 type bridge stp_state 0 forward_delay 0 mcast_snooping 0",
         )?;
-        lab.ip(&switch, &format!("address add {ROUTER}/24 dev br0"))?;
+        if families != Families::Ipv6 {
+            lab.ip(&switch, &format!("address add {ROUTER}/24 dev br0"))?;
+        }
+        lab.give_address6(&switch, "br0", ROUTER)?;
         lab.ip(&switch, "link set br0 up")?;
         lab.disable_bridge_netfilter();
         Ok(lab)
@@ -143,9 +156,33 @@ impl Lab {
     }
 
     fn give_address(&self, namespace: &str, address: Ipv4Addr) -> Result<()> {
+        self.give_address6(namespace, "eth0", address)?;
+        if self.0.families == Families::Ipv6 {
+            return Ok(());
+        }
         let add = format!("address add {address}/24 broadcast + dev eth0");
         self.ip(namespace, &add)?;
         self.ip(namespace, &format!("route add default via {ROUTER}"))
+    }
+
+    /// Adds the IPv6 twin of an address, if the lab has IPv6.
+    fn give_address6(&self, namespace: &str, interface: &str, address: Ipv4Addr) -> Result<()> {
+        if self.0.families == Families::Ipv4 {
+            return Ok(());
+        }
+        let twin = ipv6::twin_of(address);
+        self.ip(
+            namespace,
+            &format!("address add {twin}/64 dev {interface} nodad"),
+        )
+    }
+
+    /// The address at which others reach a host that was plugged in with this one. Without IPv4 it is its twin.
+    pub fn main_address(&self, address: Ipv4Addr) -> IpAddr {
+        match self.0.families {
+            Families::Ipv4 | Families::Both => address.into(),
+            Families::Ipv6 => ipv6::twin_of(address).into(),
+        }
     }
 
     /// Removes a host. The caller closes its sockets.

@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 use std::fs::{self, OpenOptions};
 use std::io::Write;
-use std::net::Ipv4Addr;
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitStatus, Stdio};
 use std::time::{Duration, Instant};
@@ -115,10 +115,15 @@ impl Node {
         self.host.name()
     }
 
-    /// Where it advertises itself.
+    /// Its IPv4 address.
     pub fn address(&self) -> Ipv4Addr {
         // Nodes are always plugged in with an address.
         self.host.address().unwrap_or(Ipv4Addr::UNSPECIFIED)
+    }
+
+    /// Where it advertises itself.
+    pub fn advertised(&self) -> IpAddr {
+        self.host.lab().main_address(self.address())
     }
 
     /// Its host, to run programs on or to break the network of.
@@ -133,7 +138,7 @@ impl Node {
 
     /// The URL of its boot service.
     pub fn boot_url(&self) -> String {
-        format!("http://{}:8091", self.address())
+        format!("http://{}", SocketAddr::new(self.advertised(), 8091))
     }
 
     /// Starts the process with the flags of its first start; does not wait until it serves.
@@ -158,7 +163,7 @@ impl Node {
             .arg("--data-dir")
             .arg(&self.data_dir)
             .args(["--node-name", self.name()])
-            .args(["--advertise", &self.address().to_string()])
+            .args(["--advertise", &self.advertised().to_string()])
             .args(&self.flags)
             .args(flags)
             .stdout(log.try_clone().context("sharing the node's log")?)

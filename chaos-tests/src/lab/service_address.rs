@@ -1,6 +1,6 @@
 //! The service address of the lab.
 
-use std::net::Ipv4Addr;
+use std::net::{IpAddr, Ipv4Addr};
 use std::time::Duration;
 
 use anyhow::{Result, bail};
@@ -23,7 +23,12 @@ pub fn set(cluster: &Cluster) -> Result<usize> {
 
 /// The nodes whose hosts have it, whether they run or not.
 pub fn hosts(cluster: &Cluster) -> Result<Vec<usize>> {
-    let (mut hosts, address) = (Vec::new(), ADDRESS.to_string());
+    hosts_with(cluster, ADDRESS.into())
+}
+
+/// The nodes whose hosts have an address.
+pub fn hosts_with(cluster: &Cluster, address: IpAddr) -> Result<Vec<usize>> {
+    let (mut hosts, address) = (Vec::new(), address.to_string());
     for (index, node) in cluster.nodes().iter().enumerate() {
         if !node
             .host()
@@ -38,10 +43,15 @@ pub fn hosts(cluster: &Cluster) -> Result<Vec<usize>> {
 
 /// Waits until exactly one host has it.
 pub fn holder(cluster: &Cluster) -> Result<usize> {
+    holder_of(cluster, ADDRESS.into())
+}
+
+/// Waits until exactly one host has an address.
+pub fn holder_of(cluster: &Cluster, address: IpAddr) -> Result<usize> {
     wait_until(
         "one node to hold the service address",
         TIMEOUT,
-        || match hosts(cluster)?.as_slice() {
+        || match hosts_with(cluster, address)?.as_slice() {
             [holder] => Ok(Some(*holder)),
             hosts => bail!("the hosts {hosts:?} have it"),
         },

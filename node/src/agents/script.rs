@@ -39,6 +39,7 @@ pub(super) async fn render(
             node,
             nodes,
             token: None,
+            client: peer,
         };
         let step = StepScript {
             job,
@@ -104,9 +105,9 @@ fn proxy(state: &State, job: &Job, run: &Run, nodes: &[NodeView]) -> Option<Prox
     let of_nodes = nodes.iter().map(|it| it.address);
     let of_members = state.members().map(|it| it.address);
     let of_services = state
-        .service_addresses()
-        .iter()
-        .map(|it| IpAddr::V4(it.addr()));
+        .virtual_ips()
+        .into_iter()
+        .map(|network| network.addr());
     let addresses = BTreeSet::from_iter(of_nodes.chain(of_members).chain(of_services));
     let mut except = Vec::from(LOOPBACK.map(str::to_owned));
     except.extend(addresses.iter().map(IpAddr::to_string));

@@ -1,7 +1,7 @@
 //! Hears the agents of machines in the discovery system, on the TLS port. They have no login, so only the card that
 //! holds the address of the request counts as proved.
 
-use std::net::{IpAddr, Ipv4Addr, SocketAddr};
+use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
 use axum::Json;
@@ -12,7 +12,7 @@ use muster_raft::Cluster;
 use muster_render::machine_token;
 use muster_storage::command::DiscoveryCommand;
 use muster_storage::model::{DiscoveryReport, Mac, Machine};
-use muster_storage::state::{BootClient, BootTarget, DISCOVERY, Judgement};
+use muster_storage::state::{BootClient, BootTarget, DISCOVERY, IPV6_SCHEMA, Judgement};
 use muster_storage::{Actor, Proposal, State, Timestamp, journal};
 use muster_types::agent::{REPORT_MAX, Reply, Report};
 use tokio::time::timeout;
@@ -39,11 +39,8 @@ pub(super) async fn answer(Shared(cluster): Shared<Cluster>, request: Request) -
         .extensions
         .get::<ConnectInfo<SocketAddr>>()
         .map(|it| it.ip().to_canonical());
-    let (Some(report), Some(IpAddr::V4(address))) = (report, peer) else {
-        return refusal(
-            StatusCode::BAD_REQUEST,
-            "send the report of an agent, by IPv4",
-        );
+    let (Some(report), Some(address)) = (report, peer) else {
+        return refusal(StatusCode::BAD_REQUEST, "send the report of an agent");
     };
     if !cluster.has_quorum() {
         return refusal(
@@ -54,12 +51,8 @@ pub(super) async fn answer(Shared(cluster): Shared<Cluster>, request: Request) -
     let Ok(mac) = report.mac.parse::<Mac>() else {
         return refusal(StatusCode::BAD_REQUEST, "the report names no NIC");
     };
-    let sighting = DiscoveryReport {
-        mac,
-        address,
-        agent: journal::digest(report.secret.as_bytes()),
-        hardware: report.hardware.tidied(),
-    };
+    let agent = journal::digest(report.secret.as_bytes());
+    let sighting = DiscoveryReport::new(mac, address, agent, report.hardware.tidied());
     let machine = cluster.read(|state| Some(state.machine_with_mac(mac)?.uuid));
     let has_token = machine.is_some_and(|it| machine_token::is_good(&cluster, it, &report.token));
     let now = cluster.now();
@@ -94,14 +87,13 @@ fn decide(
     has_token: bool,
     now: Timestamp,
 ) -> Result<Decision, &'static str> {
-    if state.schema() < 5 {
+    let source = sighting.source();
+    let needed_schema = if source.is_ipv6() { IPV6_SCHEMA } else { 5 };
+    if state.schema() < needed_schema {
         return Err("this cluster cannot store reports yet; run `muster cluster finalize`");
     }
-    let (mac, subnet) = (
-        sighting.mac,
-        state.subnet_with(&[sighting.address], sighting.address),
-    );
-    let is_its = holds(state, mac, sighting.address);
+    let (mac, subnet) = (sighting.mac, state.boot_subnet(source));
+    let is_its = holds(state, mac, source);
     let (mut reply, write) = match state.machine_with_mac(mac) {
         Some(machine) => {
             let known = state
@@ -130,8 +122,11 @@ fn decide(
 }
 
 /// Whether a card has an address: by its lease, or because another DHCP server gives out the addresses there.
-fn holds(state: &State, mac: Mac, address: Ipv4Addr) -> bool {
-    leased_to(state, address.into()).map_or(state.is_proxied(address), |holder| holder == mac)
+fn holds(state: &State, mac: Mac, address: IpAddr) -> bool {
+    match leased_to(state, address) {
+        Some(holder) => holder == mac,
+        None => matches!(address, IpAddr::V4(address) if state.is_proxied(address)),
+    }
 }
 
 fn restart(why: &str) -> Reply {

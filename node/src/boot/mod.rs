@@ -8,6 +8,7 @@ pub(crate) mod arch;
 mod content;
 mod disk;
 mod fence;
+pub mod first_loader;
 mod http;
 pub mod https;
 mod isos;

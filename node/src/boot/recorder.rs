@@ -329,7 +329,9 @@ impl Waiting {
                     ..
                 },
             ) => boots == now && why == reason,
-            (Step::ProxyOffered | Step::Offered { .. } | Step::Bound { .. }, step) => last == step,
+            (_, step) if step.is_dhcp_answer() || matches!(step, Step::OsBound6 { .. }) => {
+                last == step
+            }
             _ => false,
         };
         same && seen.at.0 < at.0.saturating_add(SAME_MILLIS)

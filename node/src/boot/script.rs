@@ -55,6 +55,11 @@ pub struct Heading {
 }
 
 impl Heading {
+    /// Whether the loader has asked by IPv6.
+    fn is_ipv6(&self) -> bool {
+        self.address.to_canonical().is_ipv6()
+    }
+
     /// Whether the loader has named its build. Then it does so again when it asks again.
     fn names_build(&self) -> bool {
         self.directory.starts_with(FOR)

@@ -21,7 +21,7 @@ use bytes::Bytes;
 use muster_raft::Cluster;
 use muster_render::{addressee, template};
 use muster_storage::State;
-use muster_storage::model::{LeaseState, Mac, Sha256, Subnet, SubnetMode};
+use muster_storage::model::{LeaseState, Mac, Sha256, SubnetMode};
 use sha2::Digest as _;
 use tokio::time::timeout;
 use uuid::Uuid;
@@ -262,9 +262,12 @@ impl Tree {
     /// a moment ago, and the news of that waits for the next entry.
     async fn hear_of_lease(&self, address: IpAddr) {
         let is_missing = |state: &State| {
-            let is_ours =
-                subnet_of(state, address).is_some_and(|subnet| subnet.mode != SubnetMode::Proxy);
-            is_ours && leased_to(state, address).is_none()
+            let IpAddr::V4(ipv4) = address.to_canonical() else {
+                return false;
+            };
+            let subnet = state.subnet_with(&[ipv4], ipv4);
+            subnet.is_some_and(|subnet| subnet.mode != SubnetMode::Proxy)
+                && leased_to(state, address).is_none()
         };
         if self.cluster.read(is_missing) && self.cluster.has_quorum() {
             self.confirm(CONFIRM).await;
@@ -365,20 +368,13 @@ async fn rendered(job: template::Job) -> Result<String, Problem> {
 /// The MAC of the client that leases an address. In proxy mode nobody can be sure of that: leases of this cluster are
 /// outdated there, and those of the other server have no known expiry.
 pub(super) fn leased_to(state: &State, address: IpAddr) -> Option<Mac> {
-    let IpAddr::V4(address) = address.to_canonical() else {
-        return None;
+    let address = match address.to_canonical() {
+        IpAddr::V4(address) => address,
+        IpAddr::V6(address) => return state.nic_at6(address),
     };
     if state.is_proxied(address) {
         return None;
     }
     let lease = &state.lease(address)?.object;
     lease.mac.filter(|_| lease.state == LeaseState::Bound)
-}
-
-/// The subnet that has an address.
-fn subnet_of(state: &State, address: IpAddr) -> Option<&Subnet> {
-    match address.to_canonical() {
-        IpAddr::V4(address) => state.subnet_with(&[address], address),
-        IpAddr::V6(_) => None,
-    }
 }

@@ -66,7 +66,7 @@ fn permanent(name: &str) -> Option<Mac> {
     std::fs::read_to_string(path).ok()?.trim().parse().ok()
 }
 
-/// The MACs of all physical cards and of all interfaces with an IPv4 address. None while no interface has the address
+/// The MACs of all physical cards and of all interfaces with an IPv4 or a global IPv6 address. None while no interface has the address
 /// `own`, because the host's network is not configured yet.
 pub fn cards(own: IpAddr) -> nix::Result<Option<Vec<Mac>>> {
     let (mut addressed, mut cards) = (BTreeSet::new(), Vec::new());
@@ -81,6 +81,9 @@ pub fn cards(own: IpAddr) -> nix::Result<Option<Vec<Mac>>> {
             is_there |= address.ip() == own;
         }
         if let Some(address) = address.as_sockaddr_in6() {
+            if !address.ip().is_unicast_link_local() {
+                addressed.insert(name.to_owned());
+            }
             is_there |= address.ip() == own;
         }
         let link = address.as_link_addr();

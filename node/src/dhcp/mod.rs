@@ -37,9 +37,9 @@ use std::time::Duration;
 
 use muster_api::node::About;
 use muster_raft::Cluster;
-use muster_storage::Command;
 use muster_storage::command::DhcpClient;
 use muster_storage::model::{Member, NodeId};
+use muster_storage::{Command, State};
 use muster_types::leases::DhcpStory;
 use muster_types::values::Fields;
 use serde_json::{Value, json};
@@ -48,6 +48,7 @@ use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 
 use crate::boot::Recorder;
+use crate::ethernet::ipv6_addresses;
 use crate::service_address::ServiceAddresses;
 use conflict::Way;
 use inbox::Inbox;
@@ -83,6 +84,17 @@ pub struct Options {
     pub recorder: Recorder,
     /// Says which service addresses are held.
     pub service_addresses: ServiceAddresses,
+}
+
+impl Options {
+    /// Whether firmware can be sent to a virtual IP: a node holds it, and a URL would work at whichever node does.
+    pub fn serves_firmware_at(&self, state: &State, virtual_ip: IpAddr) -> bool {
+        let has_usual_ports = self.tftp_port == 69
+            && state
+                .members()
+                .all(|member| member.boot_port == self.boot_port);
+        has_usual_ports && self.service_addresses.is_held(virtual_ip)
+    }
 }
 
 /// Why DHCP cannot be served.
@@ -124,6 +136,16 @@ impl Server {
             cluster,
             options,
         }
+    }
+
+    /// How the service runs.
+    pub fn options(&self) -> &Options {
+        &self.options
+    }
+
+    /// Whether the loader directory is known to lack a file.
+    pub fn lacks_loader(&self, name: &str) -> bool {
+        self.service.lacks_loader(name)
     }
 
     /// The interfaces to serve.
@@ -345,22 +367,27 @@ fn pause_after(registered: bool) -> Duration {
     }
 }
 
-/// Registers the addresses on which this node serves, and the MACs of its network cards. The
-/// addresses have to be committed, so that any node can finish what this one begins. Returns
-/// whether they are.
+/// Registers the addresses on which this node serves, its IPv6 addresses, and the MACs of its NICs. The addresses have to
+/// be committed, so that any node can finish what this one begins. Returns whether they are.
 async fn register(cluster: &Cluster, mut addresses: Vec<Ipv4Addr>) -> bool {
     addresses.sort_unstable();
     addresses.dedup();
+    let ipv6 = ipv6_addresses::stable();
     let known = cluster.read(|state| {
         addresses.retain(|it| !state.is_service_address(*it));
         let member = state.member(cluster.node_id())?;
-        Some((member.clone(), state.schema()))
+        Some((
+            member.clone(),
+            state.schema(),
+            ipv6_addresses::to_register(state, &ipv6),
+        ))
     });
-    let Some((known, schema)) = known else {
+    let Some((known, schema, addresses6)) = known else {
         return false;
     };
     let mut member = Member {
         identifiers: addresses,
+        addresses6,
         ..known.clone()
     };
     // Older nodes do not know the field `macs`.

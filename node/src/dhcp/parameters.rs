@@ -5,13 +5,13 @@ use std::net::{IpAddr, Ipv4Addr};
 
 use muster_input::options::{self, BadOption, is_template};
 use muster_storage::State;
-use muster_storage::model::{Member, Sha256, Subnet};
-use muster_storage::state::{Layer, LayerSource, SignedLoader, UsualLoader};
+use muster_storage::model::{Member, Subnet};
+use muster_storage::state::{Layer, LayerSource};
 
 use super::decide::PeerView;
 use super::firmware::{self, Boot, Overrides};
 use super::request::{Firmware, Request};
-use crate::boot::loaders::{names, standard};
+use crate::boot::first_loader::{FirstLoader, LoaderFiles, LoaderSource, peer_for};
 
 const ROUTERS: u8 = 3;
 const HOST_NAME: u8 = 12;
@@ -61,13 +61,24 @@ pub fn boot(
     if overrides.file.as_deref() == Some("") {
         return plain(overrides, None).filter(|_| !proxy);
     }
-    let chosen = firmware::platform_of(request)
-        .and_then(|platform| state.loader(client.mac, subnet, platform));
-    let signed = signed_loader(state, request, subnet, view, chosen.is_some());
-    let in_medium = signed.as_ref().and_then(|signed| signed.sha256);
-    overrides.loader = signed.map(|it| it.loader).or_else(|| chosen.cloned());
-    let (address, boot_port) =
-        loader_server(state, request, subnet, view, &overrides, in_medium.as_ref());
+    let loader = firmware::platform_of(request).map(|platform| {
+        FirstLoader::of(
+            state,
+            client.mac,
+            subnet.into(),
+            platform,
+            &loader_files(view),
+        )
+    });
+    let is_loaded = overrides.file.is_none() && request.firmware != Some(Firmware::Ipxe);
+    let (address, boot_port) = loader_server(
+        state,
+        request,
+        subnet,
+        view,
+        loader.as_ref().filter(|_| is_loaded),
+    );
+    overrides.loader = loader.and_then(|loader| loader.special);
     firmware::boot(request, address, boot_port, &overrides, proxy)
 }
 
@@ -161,73 +172,38 @@ fn plain(
     .filter(|it| *it != Boot::default())
 }
 
-/// The shim or GRUB of a medium, if the client is to load that.
-fn signed_loader(
-    state: &State,
-    request: &Request,
-    subnet: &Subnet,
-    view: &PeerView<'_>,
-    is_chosen: bool,
-) -> Option<SignedLoader> {
-    let platform = firmware::platform_of(request).filter(|it| it.is_uefi64())?;
-    let is_missing = |name| (view.lacks)(name) && state.artifact(name).is_none();
-    let usual = match is_chosen {
-        true => UsualLoader::Chosen,
-        false if names(standard(platform).name).all(is_missing) => UsualLoader::Missing,
-        false => UsualLoader::Ipxe,
-    };
-    state.signed_loader((request.client.mac?, Some(subnet)), platform.arch(), usual)
-}
-
-/// Where a client fetches its loader: from the service address, or from this node, if it has the file. Otherwise from another
-/// node that has the artifact, or whose loader directory should have the file. iPXE gets its script
-/// from this node, and the script itself names the nodes that have each file.
+/// Where a client fetches its loader. Without one it is the virtual IP or this node: iPXE gets its script there, and the
+/// script itself names the nodes that have each file.
 fn loader_server(
     state: &State,
     request: &Request,
     subnet: &Subnet,
     view: &PeerView<'_>,
-    overrides: &Overrides,
-    in_medium: Option<&Sha256>,
+    loader: Option<&FirstLoader>,
 ) -> (Ipv4Addr, u16) {
     let own = (view.address, view.boot_port);
-    let shared = view.service_address.map(|it| (it, view.boot_port));
-    let loads = overrides.file.is_none() && request.firmware != Some(Firmware::Ipxe);
-    let Some(platform) = firmware::platform_of(request).filter(|_| loads) else {
-        return shared.unwrap_or(own);
-    };
-    let loader = firmware::loader(platform, overrides.loader.as_ref());
-    let mut artifacts = names(loader).filter_map(|name| state.artifact(name));
-    let artifact = in_medium.or_else(|| Some(&artifacts.next()?.sha256));
-    let is_file = !loader.contains('/');
-    // Any holder can send an artifact, if need be from a peer.
-    if let Some(shared) =
-        shared.filter(|_| artifact.is_some() || !is_file || !names(loader).all(view.holder_lacks))
-    {
-        return shared;
+    let shared = view
+        .service_address
+        .map(|address| (address, view.boot_port));
+    let holder_lacks = shared.map(|_| view.holder_lacks);
+    match loader.map(|loader| loader.source(state, &loader_files(view), holder_lacks)) {
+        None | Some(LoaderSource::VirtualIp) => shared.unwrap_or(own),
+        Some(LoaderSource::ThisNode) => own,
+        Some(LoaderSource::Peers(peers)) => {
+            let reached =
+                |peer: &Member| Some((address_for(request, subnet, peer)?, peer.boot_port));
+            peer_for(request.client.mac, &peers, reached).unwrap_or(own)
+        }
     }
-    let is_here = match artifact {
-        _ if is_file && names(loader).any(|name| !(view.lacks)(name)) => true,
-        Some(sha256) => (view.holds)(view.node, sha256),
-        // A URL, or a file that is not uploaded yet: no node has it.
-        None => !is_file,
-    };
-    if is_here {
-        return own;
+}
+
+fn loader_files<'a>(view: &PeerView<'a>) -> LoaderFiles<'a> {
+    LoaderFiles {
+        node: view.node,
+        live: view.live,
+        holds: view.holds,
+        lacks: view.lacks,
     }
-    let others = state
-        .members()
-        .filter(|it| it.id != view.node && (view.live)(it.id));
-    let holders: Vec<(Ipv4Addr, u16)> = others
-        .filter(|member| artifact.is_none_or(|sha256| (view.holds)(member.id, sha256)))
-        .filter_map(|member| Some((address_for(request, subnet, member)?, member.boot_port)))
-        .collect();
-    // Spreads the clients over all these nodes.
-    let turn = request.client.mac.map_or(0, |mac| usize::from(mac.0[5]));
-    let chosen = turn.checked_rem(holders.len());
-    chosen
-        .and_then(|chosen| holders.get(chosen).copied())
-        .unwrap_or(own)
 }
 
 /// The address at which a client reaches another node: in its own network, or behind a relay the advertised one.

@@ -34,6 +34,7 @@ pub async fn render(cluster: &Cluster, request: &Request) -> Rendered {
             nodes,
             // No machine token: anybody can read DHCP packets.
             token: None,
+            client: None,
         };
         let client = Classified::from(&request.client);
         templates(state, &client)

@@ -136,15 +136,15 @@ pub fn answer(
             .set_dnssec_ok(takes_dnssec(&request));
         response.set_edns(edns);
     }
-    let near = match client.to_canonical() {
-        IpAddr::V4(address) => state.subnet_with(&[address], address),
-        IpAddr::V6(_) => None,
+    let (near, near6) = match client.to_canonical() {
+        IpAddr::V4(address) => (state.subnet_with(&[address], address), None),
+        IpAddr::V6(address) => (None, state.subnet6_with(address)),
     };
     let lookup = Lookup {
         state,
         may_deny: knowledge == Knowledge::Current,
         near,
-        is_inside: near.is_some() || client.is_loopback(),
+        is_inside: near.is_some() || near6.is_some() || client.is_loopback(),
         wants_recursion: request.metadata.recursion_desired,
         now,
     };
@@ -312,7 +312,7 @@ impl Lookup<'_> {
         let is_shared = written
             .as_ref()
             .is_some_and(|it| !it.zone.forwarders.is_empty());
-        let reverse = self.reverse_zone(name);
+        let reverse = self.reverse_zone(name).or_else(|| self.reverse_zone6(name));
         reverse
             .filter(|it| it.has_records() || !is_shared)
             .or(written)
@@ -399,6 +399,36 @@ impl Lookup<'_> {
         Some(Known {
             zone,
             apex: asked.trim_to(usize::from(bytes_of(subnet)) + 2),
+            data,
+        })
+    }
+
+    /// The reverse zone of an IPv6 subnet. Its names have one part for each four bits, and `ip6.arpa` (RFC 3596 §2.5).
+    fn reverse_zone6(&self, asked: &Name) -> Option<Known<'_>> {
+        const APEX_PARTS: usize = 18;
+        const ADDRESS_PARTS: usize = 34;
+        let network_of = |parts: usize| match asked.trim_to(parts).parse_arpa_name() {
+            Ok(IpNet::V6(network)) => Some(network),
+            _ => None,
+        };
+        let parts = asked.iter().count();
+        if parts < APEX_PARTS {
+            return None;
+        }
+        let subnet = self.state.subnet6_with(network_of(APEX_PARTS)?.addr())?;
+        let zone = self.state.zone_of_subnet6(subnet)?;
+        let data = match network_of(parts) {
+            Some(address) if parts == ADDRESS_PARTS => self
+                .state
+                .name_of_address6(zone, address.addr())
+                .and_then(|host| Some(vec![RData::PTR(PTR(name(&host)?))])),
+            // Resolvers that minimise their queries walk through these names.
+            Some(_) if parts < ADDRESS_PARTS => Some(Vec::new()),
+            _ => None,
+        };
+        Some(Known {
+            zone,
+            apex: asked.trim_to(APEX_PARTS),
             data,
         })
     }

@@ -2,23 +2,23 @@
 //! at the others: the host's own resolver on the loopback, or libvirt's on its bridge.
 
 use std::collections::BTreeSet;
-use std::net::{IpAddr, Ipv4Addr};
+use std::net::IpAddr;
 
-use ipnet::Ipv4Net;
+use ipnet::IpNet;
 use nix::ifaddrs::getifaddrs;
 
 use crate::dhcp::Interfaces;
 use crate::ethernet::interface_of;
 
 /// The name of an interface, and one of its addresses.
-pub type Place = (String, Ipv4Addr);
+pub type Place = (String, IpAddr);
 
-/// The addresses of this host.
-pub fn of_host() -> Vec<Place> {
+/// The IPv4 addresses of this host.
+pub fn ipv4_of_host() -> Vec<Place> {
     let entries = getifaddrs().into_iter().flatten();
     let places = entries.filter_map(|entry| {
         let address = entry.address.as_ref()?.as_sockaddr_in()?.ip();
-        Some((interface_of(&entry).to_owned(), address))
+        Some((interface_of(&entry).to_owned(), address.into()))
     });
     places.collect()
 }
@@ -27,7 +27,7 @@ pub fn of_host() -> Vec<Place> {
 pub fn chosen(
     interfaces: &Interfaces,
     host: &[Place],
-    shared: &[Ipv4Net],
+    shared: &[IpNet],
     advertised: IpAddr,
 ) -> BTreeSet<IpAddr> {
     match interfaces {
@@ -35,18 +35,19 @@ pub fn chosen(
         Interfaces::All => {
             let own = host.iter().map(|(_, address)| *address);
             let own = own.filter(|it| !it.is_loopback());
-            let all = own.chain(shared.iter().map(Ipv4Net::addr));
-            all.map(IpAddr::V4).chain([advertised]).collect()
+            let all = own.chain(shared.iter().map(IpNet::addr));
+            all.chain([advertised]).collect()
         }
         Interfaces::Named(names) => {
             let named = host.iter().filter(|(name, _)| names.contains(name));
             let own = Vec::from_iter(named.map(|(_, address)| *address));
             // One with the prefix 32 is routed to the host, and belongs to no link.
             let near = shared.iter().filter(|network| {
-                network.prefix_len() == 32 || own.iter().any(|address| network.contains(address))
+                network.prefix_len() == network.max_prefix_len()
+                    || own.iter().any(|address| network.contains(address))
             });
-            let all = own.iter().copied().chain(near.map(Ipv4Net::addr));
-            all.map(IpAddr::V4).collect()
+            let all = own.iter().copied().chain(near.map(IpNet::addr));
+            all.collect()
         }
     }
 }
@@ -73,7 +74,7 @@ mod tests {
         ];
         let host: [Place; 3] =
             host.map(|(name, address)| (name.to_owned(), address.parse().unwrap()));
-        let shared: [Ipv4Net; 2] = ["10.77.0.10/24", "10.78.0.10/24"].map(|it| it.parse().unwrap());
+        let shared: [IpNet; 2] = ["10.77.0.10/24", "10.78.0.10/24"].map(|it| it.parse().unwrap());
         let named = Interfaces::Named(vec!["eth0".to_owned(), "eth9".to_owned()]);
         assert_eq!(absent(&named, &host), ["eth9"]);
         for (interfaces, expected) in [
@@ -84,7 +85,7 @@ mod tests {
             (named, "10.77.0.1 10.77.0.10"),
             (Interfaces::None, ""),
         ] {
-            let found = chosen(&interfaces, &host, &shared, host[1].1.into());
+            let found = chosen(&interfaces, &host, &shared, host[1].1);
             let found = Vec::from_iter(found.iter().map(ToString::to_string));
             assert_eq!(found.join(" "), expected, "{interfaces:?}");
         }

@@ -66,6 +66,9 @@ fn present(state: &State, trouble: &AlertKind, age_secs: u64) -> Option<String> 
             let is_kept_back = lease.state == LeaseState::Declined && !lease.free;
             is_kept_back.then(|| format!("unknown devices use addresses of subnet `{subnet}`"))
         }
+        AlertKind::AddressDeclined { subnet, .. } => {
+            lately(format!("two hosts use one address in subnet6 `{subnet}`"))
+        }
         AlertKind::ArtifactDamaged { .. } => {
             lately("files were damaged on the disk of a node".to_owned())
         }
@@ -101,6 +104,7 @@ fn object(state: &State, trouble: &AlertKind) -> Option<(String, String)> {
             let machine = state.machine_with_uuid(*machine)?;
             Some(("machine".to_owned(), machine.name.clone()))
         }
+        AlertKind::AddressDeclined { subnet, .. } => Some(("subnet6".to_owned(), subnet.clone())),
         AlertKind::JobPaused { job, .. } => Some(("job".to_owned(), job.to_string())),
         AlertKind::Minority { .. }
         | AlertKind::ArtifactDamaged { .. }

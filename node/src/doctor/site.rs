@@ -42,6 +42,8 @@ pub struct Inspector {
     pub cluster: Cluster,
     /// The DHCP service of this node.
     pub dhcp: dhcp::Server,
+    /// Its DHCPv6 service.
+    pub dhcp6: crate::dhcp6::Server,
     /// Its DNS service.
     pub dns: crate::dns::Server,
     /// Its scheduled backups.

@@ -12,7 +12,7 @@ use socket2::{Domain, SockFilter, Socket, Type};
 use tokio::io::Interest;
 use tokio::io::unix::AsyncFd;
 
-use super::frame::{interface_address, link_address};
+use super::frame::{link_address, own_mac};
 
 /// Octets of an ARP packet for IPv4 on Ethernet (RFC 826).
 const LENGTH: usize = 28;
@@ -47,7 +47,7 @@ impl ArpSocket {
             SockFilter::new(0x06, 0, 0, 0),
         ])?;
         socket.bind(&link_address(index, libc::ETH_P_ARP, None)?)?;
-        own_address(&socket)?;
+        own_mac(&socket)?;
         // SAFETY: the socket owns its file descriptor, which stays open until the `AsyncFd` is dropped.
         let socket = unsafe { AsyncFd::register_with_interest(socket, Interest::READABLE) }?;
         Ok(Self { socket, index })
@@ -72,7 +72,7 @@ impl ArpSocket {
         let socket = self.socket.get_ref();
         let to = link_address(self.index, libc::ETH_P_ARP, Some(host))?;
         // The interface's MAC may have changed since the last request.
-        socket.send_to(&request(own_address(socket)?, sender, target), &to)?;
+        socket.send_to(&request(own_mac(socket)?, sender, target), &to)?;
         Ok(())
     }
 
@@ -95,11 +95,6 @@ impl ArpSocket {
             }
         }
     }
-}
-
-fn own_address(socket: &Socket) -> io::Result<Mac> {
-    interface_address(&socket.local_addr()?)
-        .ok_or_else(|| io::Error::from(io::ErrorKind::Unsupported))
 }
 
 fn request(own: Mac, sender: Ipv4Addr, target: Ipv4Addr) -> Vec<u8> {

@@ -61,6 +61,11 @@ pub fn link_address(index: u32, protocol: libc::c_int, mac: Option<Mac>) -> io::
     Ok(unsafe { SockAddr::new(storage, length) })
 }
 
+/// The present MAC of the interface to which a packet socket is bound.
+pub fn own_mac(socket: &Socket) -> io::Result<Mac> {
+    interface_address(&socket.local_addr()?).ok_or_else(|| io::ErrorKind::Unsupported.into())
+}
+
 /// The MAC in a link-layer address. None if it is not Ethernet.
 pub fn interface_address(address: &SockAddr) -> Option<Mac> {
     // getsockname(2) leaves out the octets that the hardware address does not need.

@@ -1,7 +1,7 @@
 //! Begins the orders that are due, takes the turns for their steps, and reports how they ended.
 
 use std::collections::HashMap;
-use std::net::{IpAddr, SocketAddr};
+use std::net::SocketAddr;
 use std::time::Duration;
 
 use metrics::counter;
@@ -133,10 +133,10 @@ fn firmware(state: &State, machine: &Machine) -> Firmware {
 fn file_url(state: &State, node: NodeId, machine: Uuid, order: &PowerOrder) -> Option<String> {
     let member = state.member(node)?;
     let shared = state
-        .service_addresses()
-        .iter()
-        .find(|network| matches!(member.address, IpAddr::V4(own) if network.contains(&own)));
-    let address = shared.map_or(member.address, |network| IpAddr::V4(network.addr()));
+        .virtual_ips()
+        .into_iter()
+        .find(|network| network.contains(&member.address));
+    let address = shared.map_or(member.address, |network| network.addr());
     // No query follows, because BMCs tell the type of a file by the end of its URL.
     let path = match order.change.as_deref() {
         Some(BmcChange::Firmware(update)) => match state.artifact(&update.artifact) {

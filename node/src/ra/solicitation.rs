@@ -3,11 +3,10 @@
 use std::net::Ipv6Addr;
 use std::time::{Duration, Instant};
 
+use crate::ethernet::icmpv6::ALL_NODES;
+
 /// The group that solicitations are sent to (RFC 4291 §2.7.1).
 pub(super) const ALL_ROUTERS: Ipv6Addr = Ipv6Addr::new(0xff02, 0, 0, 0, 0, 0, 0, 2);
-
-/// The group of all hosts on the link.
-const ALL_NODES: Ipv6Addr = Ipv6Addr::new(0xff02, 0, 0, 0, 0, 0, 0, 1);
 
 /// Least time between two multicast advertisements (MIN_DELAY_BETWEEN_RAS, RFC 4861 §10).
 const MULTICAST_INTERVAL: Duration = Duration::from_secs(3);

@@ -1,6 +1,6 @@
 //! Which node should hold an address, by what the nodes tell each other.
 
-use std::net::Ipv4Addr;
+use std::net::IpAddr;
 
 use muster_storage::{Mac, NodeId};
 use serde::{Deserialize, Serialize};
@@ -53,7 +53,7 @@ pub struct Lacks {
 /// What a node says about an address.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Claim {
-    pub address: Ipv4Addr,
+    pub address: IpAddr,
     /// Its own standing, or why it cannot hold the address.
     pub standing: Result<Standing, String>,
     /// The best holder among itself and its live peers. So two nodes that do not reach each other learn of each other.
@@ -114,7 +114,7 @@ mod tests {
 
     fn claim(standing: Standing, holder: Option<Standing>) -> Claim {
         Claim {
-            address: Ipv4Addr::LOCALHOST,
+            address: IpAddr::from([10, 77, 0, 10]),
             standing: Ok(standing),
             holder,
             stranger: None,

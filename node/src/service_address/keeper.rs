@@ -2,10 +2,9 @@
 
 use std::collections::BTreeSet;
 use std::io;
-use std::net::Ipv4Addr;
 use std::time::Duration;
 
-use ipnet::Ipv4Net;
+use ipnet::IpNet;
 use muster_raft::Cluster;
 use muster_storage::Mac;
 use tokio::time::{Instant, MissedTickBehavior, interval};
@@ -38,7 +37,7 @@ struct Holding {
 }
 
 pub struct Keeper {
-    network: Ipv4Net,
+    network: IpNet,
     cluster: Cluster,
     all: ServiceAddresses,
     minority: Minority,
@@ -57,7 +56,7 @@ pub struct Keeper {
 
 impl Keeper {
     pub fn new(
-        network: Ipv4Net,
+        network: IpNet,
         cluster: &Cluster,
         all: &ServiceAddresses,
         minority: &Minority,
@@ -89,7 +88,7 @@ impl Keeper {
         loop {
             let answer = async {
                 match &self.link {
-                    Some(link) => link.arp.next().await,
+                    Some(link) => link.socket.next().await,
                     None => std::future::pending().await,
                 }
             };
@@ -98,7 +97,7 @@ impl Keeper {
                 answer = answer => match answer {
                     Ok((mac, of)) if of == address => self.note_answer(mac),
                     Ok((mac, of)) => self.link.iter_mut().for_each(|it| it.note_neighbour(mac, of)),
-                    Err(error) => self.fail(format!("it cannot use ARP: {error}")).await,
+                    Err(error) => self.fail(format!("it cannot ask the link: {error}")).await,
                 },
                 _ = ticks.tick() => {
                     if std::mem::replace(&mut last, Instant::now()).elapsed().as_secs() >= kernel::LIFETIME_SECS.into() {
@@ -158,11 +157,15 @@ impl Keeper {
         let Some(link) = &self.link else {
             return Lacks::default();
         };
-        let is_on_link = |identifier: &Ipv4Addr| link.place.network.contains(identifier);
-        let serves_dhcp = self.cluster.read(|state| {
-            let member = state.member(self.cluster.node_id());
-            member.is_some_and(|it| it.identifiers.iter().any(is_on_link))
-        });
+        let serves_dhcp = match link.place.network {
+            IpNet::V4(network) => self.cluster.read(|state| {
+                let member = state.member(self.cluster.node_id());
+                member.is_some_and(|member| {
+                    member.identifiers.iter().any(|own| network.contains(own))
+                })
+            }),
+            IpNet::V6(network) => !self.all.is_closed(Service::Dhcp6, network.addr().into()),
+        };
         Lacks {
             replication: self.cluster.is_left_behind(),
             dhcp: !serves_dhcp,
@@ -173,7 +176,7 @@ impl Keeper {
 
     /// Whether the site itself puts the address on each host, and a routing daemon announces it.
     fn is_routed(&self) -> bool {
-        self.network.prefix_len() == 32
+        self.network.prefix_len() == self.network.max_prefix_len()
     }
 
     /// Checks that this node can hold the address, and renews it if it does.
@@ -181,8 +184,8 @@ impl Keeper {
         if self.cluster.is_removed() {
             return Err("it was removed from the cluster; stop it".to_owned());
         }
-        let address = self.network.addr();
-        let host = blocking(move || kernel::look(address)).await;
+        let (network, address) = (self.network, self.network.addr());
+        let host = blocking(move || kernel::look(network)).await;
         let host = host.map_err(|error| format!("it cannot list its interfaces: {error}"))?;
         if self.is_routed() {
             if host.has_it && is_allowed {
@@ -208,7 +211,7 @@ impl Keeper {
             self.give_up("its interface has changed").await;
             let link = Link::open(place);
             self.link = Some(link.map_err(|error| {
-                format!("it cannot use ARP, which needs Ethernet and CAP_NET_RAW: {error}")
+                format!("it cannot ask the link, which needs Ethernet and CAP_NET_RAW: {error}")
             })?);
         }
         self.ask_neighbours();
@@ -280,7 +283,7 @@ impl Keeper {
             (_, false) => ANNOUNCE_ALONE,
         };
         if holding.announced.is_none_or(|it| it.elapsed() >= pause) {
-            holding.announced = link.arp.announce(address).ok().map(|()| now);
+            holding.announced = link.socket.announce(address).ok().map(|()| now);
         }
     }
 
@@ -319,7 +322,7 @@ impl Keeper {
         let _ = self
             .link
             .as_ref()
-            .map(|it| it.arp.announce(self.network.addr()));
+            .map(|it| it.socket.announce(self.network.addr()));
         self.holding = Some(Holding {
             since: Instant::now(),
             announced: None,

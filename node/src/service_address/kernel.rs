@@ -1,18 +1,18 @@
 //! Finds the link of a service address, and puts the address on this host by rtnetlink(7).
 
 use std::io::{self, Read as _};
-use std::net::Ipv4Addr;
+use std::net::IpAddr;
 use std::time::Duration;
 
-use ipnet::Ipv4Net;
+use ipnet::{IpNet, Ipv4Net};
 use netlink_packet_core::{
     NLM_F_ACK, NLM_F_CREATE, NLM_F_EXCL, NLM_F_REPLACE, NLM_F_REQUEST, NetlinkMessage,
     NetlinkPayload,
 };
-use netlink_packet_route::address::{AddressAttribute, AddressMessage, CacheInfo};
+use netlink_packet_route::address::{AddressAttribute, AddressFlags, AddressMessage, CacheInfo};
 use netlink_packet_route::rule::{RuleAction, RuleAttribute, RuleMessage, RulePortRange};
 use netlink_packet_route::{AddressFamily, IpProtocol, RouteNetlinkMessage as Request};
-use nix::ifaddrs::getifaddrs;
+use nix::ifaddrs::{InterfaceAddress, getifaddrs};
 use nix::libc;
 use nix::net::if_::{InterfaceFlags, if_nametoindex};
 use nix::sys::socket::SockaddrStorage;
@@ -23,12 +23,9 @@ use crate::ethernet::interface_of;
 /// The kernel removes an address that is not renewed for this long.
 pub const LIFETIME_SECS: u32 = 2;
 
-/// The prefix of the address on its interface. With that of the host's own address, the kernel could make it the primary
-/// one of the two. It would then be the source of new connections, and its end could remove the other one too.
-const PREFIX: u8 = 32;
-
-/// A routing rule sees the type and the code of an ICMP message as its destination port. This is "port unreachable".
+/// A routing rule sees the type and the code of an ICMP message as its destination port. These are "port unreachable".
 const PORT_UNREACHABLE: u16 = 0x0303;
+const PORT_UNREACHABLE_6: u16 = 0x0104;
 
 /// The priority of that rule: after the table of local addresses, and before the rules that people usually add.
 const RULE_PRIORITY: u32 = 69;
@@ -39,7 +36,7 @@ pub struct Place {
     /// The index of the interface.
     pub index: u32,
     /// The address, with the prefix of the host's own one.
-    pub network: Ipv4Net,
+    pub network: IpNet,
 }
 
 /// What this host has of an address.
@@ -54,25 +51,21 @@ pub struct Host {
     pub place: Option<Place>,
 }
 
-pub fn look(address: Ipv4Addr) -> io::Result<Host> {
+pub fn look(virtual_ip: IpNet) -> io::Result<Host> {
     let mut host = Host {
         has_it: false,
         has_it_first: false,
         place: None,
     };
-    let v4 = |it: Option<SockaddrStorage>| Some(it?.as_sockaddr_in()?.ip());
     let works =
         InterfaceFlags::IFF_UP | InterfaceFlags::IFF_RUNNING | InterfaceFlags::IFF_BROADCAST;
     let mut interface_with_it = None;
     for entry in getifaddrs()? {
-        let Some((own, mask)) = v4(entry.address).zip(v4(entry.netmask)) else {
-            continue;
-        };
-        let Ok(network) = Ipv4Net::with_netmask(address, mask) else {
+        let Some((own, network)) = own_and_network(&entry, virtual_ip) else {
             continue;
         };
         let index = || if_nametoindex(interface_of(&entry)).ok();
-        if own == address {
+        if own == virtual_ip.addr() {
             host.has_it = true;
             interface_with_it = index();
         } else if host.place.is_none()
@@ -81,17 +74,31 @@ pub fn look(address: Ipv4Addr) -> io::Result<Host> {
             && let Some(index) = index()
         {
             host.place = Some(Place { index, network });
-            host.has_it_first = interface_with_it == Some(index);
+            // IPv6 always lists the newest address first, and has no primary one.
+            host.has_it_first = own.is_ipv4() && interface_with_it == Some(index);
         }
     }
     Ok(host)
+}
+
+/// An address of the host in the family of a virtual IP, and the virtual IP with the prefix that it would have beside it.
+fn own_and_network(entry: &InterfaceAddress, virtual_ip: IpNet) -> Option<(IpAddr, IpNet)> {
+    let v4 = |address: Option<SockaddrStorage>| Some(address?.as_sockaddr_in()?.ip());
+    match virtual_ip {
+        IpNet::V4(virtual_ip) => {
+            let network = Ipv4Net::with_netmask(virtual_ip.addr(), v4(entry.netmask)?).ok()?;
+            Some((v4(entry.address)?.into(), network.into()))
+        }
+        // An address from DHCPv6 is a /128, so its own prefix says nothing about the link.
+        IpNet::V6(_) => Some((entry.address?.as_sockaddr_in6()?.ip().into(), virtual_ip)),
+    }
 }
 
 /// Whether this process may change addresses. The kernel checks that before it finds that there is no interface 0.
 pub fn is_allowed() -> bool {
     let nowhere = Place {
         index: 0,
-        network: Ipv4Net::default(),
+        network: IpNet::default(),
     };
     nowhere
         .remove()
@@ -104,6 +111,13 @@ impl Place {
         let mut lifetime = CacheInfo::default();
         (lifetime.ifa_valid, lifetime.ifa_preferred) = (LIFETIME_SECS, LIFETIME_SECS);
         let mut message = self.message();
+        if self.network.addr().is_ipv6() {
+            // A deprecated address is never the source of new connections. The keeper has asked the link already, and a
+            // hand-over would fail the kernel's own check for duplicates.
+            lifetime.ifa_preferred = 0;
+            let flags = AddressFlags::Nodad | AddressFlags::Noprefixroute;
+            message.attributes.push(AddressAttribute::Flags(flags));
+        }
         message
             .attributes
             .push(AddressAttribute::CacheInfo(lifetime));
@@ -115,9 +129,11 @@ impl Place {
     }
 
     fn message(self) -> AddressMessage {
-        let (mut message, address) = (AddressMessage::default(), self.network.addr().into());
-        message.header.family = AddressFamily::Inet;
-        message.header.prefix_len = PREFIX;
+        let (mut message, address) = (AddressMessage::default(), self.network.addr());
+        message.header.family = family(address);
+        // With the prefix of the host's own address, the kernel could make it the primary one of the two. It would then be
+        // the source of new connections, and its end could remove the other one too.
+        message.header.prefix_len = self.network.max_prefix_len();
         message.header.index = self.index;
         message.attributes = vec![
             AddressAttribute::Local(address),
@@ -129,7 +145,7 @@ impl Place {
 
 /// Keeps the host from saying that a UDP port of this address is closed. The address outlives a killed process for a
 /// moment, and UEFI gives up a boot at the first such message. The rule outlives the process too.
-pub fn silence_closed_ports(address: Ipv4Addr) -> io::Result<()> {
+pub fn silence_closed_ports(address: IpAddr) -> io::Result<()> {
     match ask(Request::NewRule(rule(address)), NLM_F_CREATE | NLM_F_EXCL) {
         Err(error) if error.kind() == io::ErrorKind::AlreadyExists => Ok(()),
         other => other,
@@ -137,22 +153,33 @@ pub fn silence_closed_ports(address: Ipv4Addr) -> io::Result<()> {
 }
 
 /// Undoes [`silence_closed_ports`].
-pub fn report_closed_ports(address: Ipv4Addr) -> io::Result<()> {
+pub fn report_closed_ports(address: IpAddr) -> io::Result<()> {
     ask(Request::DelRule(rule(address)), 0)
 }
 
-fn rule(address: Ipv4Addr) -> RuleMessage {
+fn family(address: IpAddr) -> AddressFamily {
+    match address {
+        IpAddr::V4(_) => AddressFamily::Inet,
+        IpAddr::V6(_) => AddressFamily::Inet6,
+    }
+}
+
+fn rule(address: IpAddr) -> RuleMessage {
+    let (protocol, message) = match address {
+        IpAddr::V4(_) => (IpProtocol::Icmp, PORT_UNREACHABLE),
+        IpAddr::V6(_) => (IpProtocol::from(libc::IPPROTO_ICMPV6), PORT_UNREACHABLE_6),
+    };
     let mut rule = RuleMessage::default();
-    rule.header.family = AddressFamily::Inet;
-    rule.header.src_len = 32;
+    rule.header.family = family(address);
+    rule.header.src_len = IpNet::from(address).prefix_len();
     rule.header.action = RuleAction::Blackhole;
     rule.attributes = vec![
         RuleAttribute::Priority(RULE_PRIORITY),
-        RuleAttribute::Source(address.into()),
-        RuleAttribute::IpProtocol(IpProtocol::Icmp),
+        RuleAttribute::Source(address),
+        RuleAttribute::IpProtocol(protocol),
         RuleAttribute::DestinationPortRange(RulePortRange {
-            start: PORT_UNREACHABLE,
-            end: PORT_UNREACHABLE,
+            start: message,
+            end: message,
         }),
     ];
     rule

@@ -1,16 +1,16 @@
-//! What a node learns by ARP on the link of a service address: who else has the address, and whether the link works.
+//! What a node learns on the link of a service address: who else has the address, and whether the link works.
 
 use std::io;
-use std::net::Ipv4Addr;
+use std::net::IpAddr;
 use std::time::Duration;
 
-use ipnet::Ipv4Net;
+use ipnet::IpNet;
 use muster_storage::{Mac, NodeId, State};
 use tokio::time::Instant;
 
 use super::address_conflicts::AddressConflicts;
 use super::kernel::Place;
-use crate::ethernet::arp::ArpSocket;
+use super::neighbor_socket::NeighborSocket;
 
 /// After the first time without an answer, a node asks all its neighbours. After the second, it hears none.
 const SILENCE: (Duration, Duration) = (Duration::from_millis(600), Duration::from_millis(1300));
@@ -18,39 +18,41 @@ const SILENCE: (Duration, Duration) = (Duration::from_millis(600), Duration::fro
 /// The link on which this node can hold the address.
 pub struct Link {
     pub place: Place,
-    pub arp: ArpSocket,
+    pub socket: NeighborSocket,
     pub rivals: AddressConflicts,
     /// The neighbour that has answered last.
-    neighbour: Option<(Mac, Ipv4Addr, Instant)>,
+    neighbour: Option<(Mac, IpAddr, Instant)>,
 }
 
 impl Link {
     pub fn open(place: Place) -> io::Result<Self> {
         Ok(Self {
             place,
-            arp: ArpSocket::open(place.index)?,
+            socket: NeighborSocket::open(place.index, place.network.addr())?,
             rivals: AddressConflicts::asking_from(Instant::now()),
             neighbour: None,
         })
     }
 
     /// Probes for the address if that is due. If nobody answers, the next probes begin after `pause`.
-    pub fn ask(&mut self, address: Ipv4Addr, pause: Duration) {
+    pub fn ask(&mut self, address: IpAddr, pause: Duration) {
         if self.rivals.probes(Instant::now(), pause) {
             // A link that takes no frames gives no answers either.
-            let _ = self.arp.probe(address);
+            let _ = self.socket.probe(address, None);
         }
     }
 
     /// Asks a neighbour for a sign of life. This is a broadcast only if the last one is silent.
-    pub fn ask_neighbours(&self, neighbours: &[Ipv4Addr]) {
+    pub fn ask_neighbours(&self, neighbours: &[IpAddr]) {
         let _ = match self.neighbour.filter(|(.., at)| at.elapsed() < SILENCE.0) {
-            Some((mac, address, _)) => self.arp.probe_at(mac, address),
-            None => neighbours.iter().try_for_each(|it| self.arp.probe(*it)),
+            Some((mac, address, _)) => self.socket.probe(address, Some(mac)),
+            None => neighbours
+                .iter()
+                .try_for_each(|address| self.socket.probe(*address, None)),
         };
     }
 
-    pub fn note_neighbour(&mut self, mac: Mac, address: Ipv4Addr) {
+    pub fn note_neighbour(&mut self, mac: Mac, address: IpAddr) {
         self.neighbour = Some((mac, address, Instant::now()));
     }
 
@@ -60,14 +62,21 @@ impl Link {
     }
 }
 
-/// The addresses of the other nodes and of the routers in a network.
-pub fn neighbours(state: &State, own: NodeId, network: Ipv4Net) -> Vec<Ipv4Addr> {
-    let nodes = state
-        .members()
-        .filter(|it| it.id != own)
-        .filter_map(|it| it.address_in(&network.trunc()));
-    let subnet = state.subnet_with(&[network.addr()], network.addr());
-    nodes
-        .chain(subnet.into_iter().flat_map(|it| it.routers.iter().copied()))
-        .collect()
+/// The addresses of the other nodes in a network, and those of its routers if a subnet lists them.
+pub fn neighbours(state: &State, own: NodeId, network: IpNet) -> Vec<IpAddr> {
+    let peers = state.members().filter(|member| member.id != own);
+    match network {
+        IpNet::V4(network) => {
+            let nodes = peers.filter_map(|peer| peer.address_in(&network.trunc()));
+            let subnet = state.subnet_with(&[network.addr()], network.addr());
+            let routers = subnet
+                .into_iter()
+                .flat_map(|subnet| subnet.routers.iter().copied());
+            nodes.chain(routers).map(IpAddr::V4).collect()
+        }
+        IpNet::V6(network) => peers
+            .filter_map(|peer| peer.address6_in(&network))
+            .map(IpAddr::V6)
+            .collect(),
+    }
 }

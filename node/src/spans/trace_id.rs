@@ -61,12 +61,16 @@ fn part(step: &Step) -> Part {
         Step::ProxyOffered
         | Step::Offered { .. }
         | Step::Bound { .. }
+        | Step::Offered6 { .. }
+        | Step::Bound6 { .. }
         | Step::Loader { .. }
         | Step::Script { .. } => Part::Begin,
         Step::Kernel { .. } | Step::Initrd { .. } | Step::Reported => Part::End,
-        Step::File { .. } | Step::Install { .. } | Step::ExternallyBound { .. } | Step::Stalled => {
-            Part::Any
-        }
+        Step::File { .. }
+        | Step::Install { .. }
+        | Step::ExternallyBound { .. }
+        | Step::OsBound6 { .. }
+        | Step::Stalled => Part::Any,
     }
 }
 
@@ -81,14 +85,7 @@ fn ended_before(facts: &[Fact], step: &Step, now: Timestamp) -> Option<Timestamp
     facts.sort_by_key(|fact| fact.at);
     let mut facts = facts.into_iter().rev();
     // Unless this step is a beginning, the last facts may be of this boot's own end.
-    let begins = matches!(
-        step,
-        Step::ProxyOffered
-            | Step::Offered { .. }
-            | Step::Bound { .. }
-            | Step::Loader { .. }
-            | Step::Script { .. }
-    );
+    let begins = step.is_dhcp_answer() || matches!(step, Step::Loader { .. } | Step::Script { .. });
     let mut next = facts.next();
     while next.is_some_and(|fact| !begins && part(&fact.step) == Part::End) {
         next = facts.next();
@@ -170,6 +167,7 @@ mod tests {
         });
         let timeline = Timeline {
             external_leases: Vec::new(),
+            addresses6: Vec::new(),
             arch: None,
             machine: MACHINE,
             facts: facts.collect(),

@@ -89,7 +89,7 @@ impl Server {
                 }
                 Ok((node, bytes)) = gossips.recv() => self.hear(node, &bytes),
                 _ = looks.tick() => {
-                    let holds = addresses.is_held_by(cluster.node_id(), self.address);
+                    let holds = addresses.is_held_by(cluster.node_id(), self.address.into());
                     if holds && !self.heard.is_empty() {
                         self.take_over(!held);
                     }

@@ -13,6 +13,7 @@ mod decide;
 mod foreign;
 mod fuzz;
 mod interfaces;
+mod ipv6;
 mod layers;
 mod loaders;
 mod moves;

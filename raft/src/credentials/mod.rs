@@ -10,7 +10,7 @@ mod site;
 pub use crate::tls::is_peer_name;
 pub use site::site_names;
 
-use std::net::Ipv4Addr;
+use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -89,7 +89,7 @@ pub struct Credentials {
     /// The present key and certificate.
     pub own: Mutex<Credential>,
     /// The other addresses of this node when its certificate was last renewed.
-    certified: Mutex<Vec<Ipv4Addr>>,
+    certified: Mutex<Vec<IpAddr>>,
     /// What new connections show.
     pub holder: Arc<CertificateHolder>,
     key_hash: watch::Sender<Sha256>,

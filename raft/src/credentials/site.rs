@@ -3,7 +3,7 @@
 //! People choose these names. So they get a certificate of their own, which peers are never shown and would not accept.
 
 use std::fmt;
-use std::net::Ipv4Addr;
+use std::net::IpAddr;
 use std::sync::Arc;
 
 use muster_storage::State;
@@ -29,9 +29,9 @@ pub fn site_names(state: &State) -> Vec<String> {
     let mut names: Vec<String> = shared.map(|name| name.to_ascii_lowercase()).collect();
     names.extend(
         state
-            .service_addresses()
+            .virtual_ips()
             .iter()
-            .map(|it| it.addr().to_string()),
+            .map(|network| network.addr().to_string()),
     );
     names.sort_unstable();
     names.dedup();
@@ -119,14 +119,15 @@ impl fmt::Debug for ToClients {
 }
 
 /// Where machines in other networks reach this node. They check its certificate when they fetch secrets.
-pub fn other_addresses(node: &Node) -> Vec<Ipv4Addr> {
+pub fn other_addresses(node: &Node) -> Vec<IpAddr> {
     node.memory.read(|state| {
-        let all = state
-            .member(node.id)
-            .into_iter()
-            .flat_map(|own| &own.identifiers);
-        all.copied()
-            .filter(|it| *it != node.options.advertise)
+        let Some(own) = state.member(node.id) else {
+            return Vec::new();
+        };
+        let ipv4 = own.identifiers.iter().copied().map(IpAddr::V4);
+        let ipv6 = own.addresses6.iter().copied().map(IpAddr::V6);
+        ipv4.chain(ipv6)
+            .filter(|address| *address != node.options.advertise)
             .collect()
     })
 }

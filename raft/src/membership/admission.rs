@@ -137,6 +137,7 @@ impl Membership {
             id,
             identifiers: known.identifiers.clone(),
             macs: known.macs.clone(),
+            addresses6: known.addresses6.clone(),
             ..member.clone()
         };
         if now == known {
@@ -200,5 +201,6 @@ fn member_of(request: &proto::JoinRequest, key_hash: Sha256) -> Result<Member, E
         key_hash,
         identifiers: Vec::new(),
         macs: Vec::new(),
+        addresses6: Vec::new(),
     })
 }

@@ -21,6 +21,7 @@ pub async fn announce(node: Arc<Node>, proposals: Arc<Proposals>, credentials: A
         let present = |known: &Member| Member {
             identifiers: known.identifiers.clone(),
             macs: known.macs.clone(),
+            addresses6: known.addresses6.clone(),
             ..node.options.member(node.id, credentials.key_hash())
         };
         if let Some(member) = known.filter(|known| *known != present(known)) {

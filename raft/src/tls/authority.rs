@@ -93,7 +93,7 @@ pub struct Names<'a> {
     /// What peers and machines reach.
     pub address: IpAddr,
     /// Its addresses in other networks, where machines reach it too.
-    pub others: &'a [Ipv4Addr],
+    pub others: &'a [IpAddr],
 }
 
 /// The name by which peers check that they reached this very node.
@@ -277,7 +277,7 @@ fn server_params(
         IpAddr::V6(Ipv6Addr::LOCALHOST),
         names.address,
     ];
-    addresses.extend(names.others.iter().copied().map(IpAddr::V4));
+    addresses.extend(names.others);
     addresses.dedup();
     params
         .subject_alt_names

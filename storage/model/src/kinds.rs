@@ -26,6 +26,7 @@ mod secrets;
 mod settings;
 mod size;
 mod subnet;
+mod subnet6;
 mod task;
 mod template;
 mod user;
@@ -52,6 +53,7 @@ pub use role::Role;
 pub use secrets::{HIDDEN, Params, ParamsMut, SecretField};
 pub use settings::{ArtifactSettings, JournalSettings, Settings, SiteDhcp, Syslog};
 pub use subnet::{ConflictDetection, Match, Subnet, SubnetMode};
+pub use subnet6::{Subnet6, Subnet6Mode};
 pub use task::{Environment, Task};
 pub use template::Template;
 pub use user::{Identity, User};
@@ -369,6 +371,7 @@ kinds! {
     Bootenv(Bootenv),
     Machine(Machine),
     Subnet(Box<Subnet>),
+    Subnet6(Box<Subnet6>),
     Reservation(Reservation),
     User(User),
     Provider(Box<Provider>),

@@ -35,8 +35,8 @@ pub use kinds::{
     Identity, InitrdSource, JournalSettings, Kind, LOCAL, Listed, Machine, MachinePool, Match,
     Medium, NamedInitrd, Object, ObjectKind, On, Param, Params, ParamsMut, Profile, Provider,
     Purpose, RecordType, RecordValue, Reference, RenderedFile, Reservation, Role, SecretField,
-    Settings, SiteDhcp, Subnet, SubnetMode, Syslog, Task, Template, UnknownKind, User, Webhook,
-    WebhookFormat, Workflow, WorkflowStep, Zone, ZoneRecord, schema_of,
+    Settings, SiteDhcp, Subnet, Subnet6, Subnet6Mode, SubnetMode, Syslog, Task, Template,
+    UnknownKind, User, Webhook, WebhookFormat, Workflow, WorkflowStep, Zone, ZoneRecord, schema_of,
 };
 pub use records::{
     AgentHost, AgentProcess, Agents, Alert, AlertKind, Applied, AppliedBootenv, AppliedField,

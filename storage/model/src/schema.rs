@@ -21,6 +21,7 @@
 //!    Claims stay apart from the site, and a machine whose install has failed is set aside.
 //!    Claims can expire and be transferred.
 //!    Shutdowns, BIOS settings, firmware updates and virtual media.
+//!    IPv6 subnets, and the IPv6 addresses of nodes and machines.
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;

@@ -5,6 +5,7 @@ mod arch;
 mod bmc;
 mod bmc_ssh;
 mod class;
+mod eui64;
 mod ids;
 mod loaders;
 mod mac_pattern;

@@ -242,6 +242,7 @@ fn a_key_goes_when_nothing_is_sealed_with_it() {
             key_hash: Sha256([0; 32]),
             identifiers: Vec::new(),
             macs: Vec::new(),
+            addresses6: Vec::new(),
         },
     }));
     assert_eq!(log.run(found), "ok");

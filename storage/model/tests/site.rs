@@ -81,5 +81,6 @@ pub fn member(last: u8, max_schema: u16) -> Member {
         key_hash: Sha256([last; 32]),
         identifiers: Vec::new(),
         macs: Vec::new(),
+        addresses6: Vec::new(),
     }
 }

@@ -1,6 +1,7 @@
 //! What a template sees.
 
 use std::collections::BTreeMap;
+use std::net::{IpAddr, Ipv6Addr};
 use std::sync::Arc;
 
 use muster_input::params::netplan;
@@ -115,6 +116,8 @@ pub struct RenderContext<'a> {
     pub nodes: Vec<NodeView>,
     /// The machine's token, in what is for the machine alone.
     pub token: Option<String>,
+    /// The address from which the machine asks. None if somebody else asks for it.
+    pub client: Option<IpAddr>,
 }
 
 impl RenderContext<'_> {
@@ -180,6 +183,9 @@ impl RenderContext<'_> {
             let digest = muster_storage::journal::digest(cluster.ca_pem.as_bytes());
             variables.insert("ca_sha256".to_owned(), digest.to_string().into());
         }
+        if let Some(ipv6) = self.ipv6_value(state) {
+            variables.insert("ipv6".to_owned(), ipv6);
+        }
         variables.insert("node".to_owned(), self.node.to_value(state));
         let nodes = self.nodes.iter().map(|it| it.to_value(state)).collect();
         variables.insert("nodes".to_owned(), Value::Array(nodes));
@@ -196,6 +202,29 @@ impl RenderContext<'_> {
             secrets,
             artifacts: Artifacts::of(state),
         }
+    }
+
+    /// The address of a machine that boots in an IPv6 subnet. A preview has the one that the machine took last.
+    fn address6(&self, state: &State) -> Option<Ipv6Addr> {
+        match self.client.map(|client| client.to_canonical()) {
+            Some(IpAddr::V6(address)) => state.served_subnet6(address).map(|_| address),
+            None if self.node.address.is_ipv6() => {
+                state.addresses6_of(self.machine?).first().copied()
+            }
+            Some(IpAddr::V4(_)) | None => None,
+        }
+    }
+
+    /// What an OS needs to set up IPv6 without a DHCPv6 client.
+    fn ipv6_value(&self, state: &State) -> Option<Value> {
+        let address = self.address6(state)?;
+        let subnet = state.subnet6_with(address)?;
+        Some(without_nulls(json!({
+            "address": address,
+            "prefix_length": subnet.cidr.prefix_len(),
+            "dns_servers": subnet.dns_servers,
+            "domain_name": subnet.domain_name,
+        })))
     }
 
     pub(super) fn medium_value(&self, state: &State, medium: &Medium) -> Value {
@@ -224,7 +253,8 @@ impl RenderContext<'_> {
             .map(|node| node.machine_url(machine))
             .collect();
         let lease = state.leases_on_cards(machine).next();
-        let address = lease.map(|lease| lease.address.to_string());
+        let address = lease.map(|lease| IpAddr::V4(lease.address));
+        let address = address.or_else(|| self.address6(state).map(IpAddr::V6));
         let https_urls = self.nodes.iter().filter_map(|node| node.https_url(state));
         let https_urls = https_urls.map(|url| format!("{url}/machines/{}", machine.uuid));
         without_nulls(json!({

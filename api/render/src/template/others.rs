@@ -1,7 +1,7 @@
 //! What a script sees of other machines and of the site: only what the user of its job may read, and never a secure param.
 
 use std::collections::BTreeSet;
-use std::net::Ipv4Addr;
+use std::net::{IpAddr, Ipv4Addr};
 
 use muster_storage::State;
 use muster_storage::access::{ADMIN, Rights, Target, Verb};
@@ -22,15 +22,31 @@ pub(super) fn rights_of(state: &State, job: &Job) -> Option<Rights> {
     }
 }
 
+/// The IPv4 address of a machine, or else its IPv6 address.
+pub(super) fn address_of(state: &State, machine: &Machine) -> Option<IpAddr> {
+    let ipv6 = || {
+        state
+            .addresses6_of(machine)
+            .first()
+            .copied()
+            .map(IpAddr::V6)
+    };
+    ipv4_address_of(state, machine)
+        .map(IpAddr::V4)
+        .or_else(ipv6)
+}
+
 /// The address of a lease, else of a reservation, else that from another DHCP server, else the one
 /// from which the machine has reported its hardware.
-pub(super) fn address_of(state: &State, machine: &Machine) -> Option<Ipv4Addr> {
+fn ipv4_address_of(state: &State, machine: &Machine) -> Option<Ipv4Addr> {
     let is_of_another = |address: Ipv4Addr| {
         let lease = state.lease(address);
         state.is_reserved(address) || lease.is_some_and(|it| it.object.state == LeaseState::Bound)
     };
     let reported = || {
-        let address = state.inventory(machine.uuid)?.sighting.address;
+        let IpAddr::V4(address) = state.inventory(machine.uuid)?.sighting.source() else {
+            return None;
+        };
         (!is_of_another(address)).then_some(address)
     };
     let mut leases = state.leases_on_cards(machine);

@@ -289,6 +289,7 @@ impl<'a> Overlay<'a> {
             node: node.clone(),
             nodes: nodes.to_vec(),
             token: Some(machine_token::HIDDEN.to_owned()),
+            client: None,
         };
         let params = self.params(machine);
         let seen = context.seen(self.state, bootenv, params).with_address();
@@ -357,6 +358,7 @@ impl<'a> Overlay<'a> {
             node,
             nodes,
             token: Some(machine_token::HIDDEN.to_owned()),
+            client: None,
         };
         let params = self.params(machine);
         context

@@ -112,6 +112,9 @@ pub fn subject(
             AlertKind::ForeignServer { .. } | AlertKind::AddressInUse { .. } => {
                 all(rights, ObjectKind::Subnet) && all(rights, Scope::Leases)
             }
+            AlertKind::AddressDeclined { .. } => {
+                all(rights, ObjectKind::Subnet6) && all(rights, Scope::Leases)
+            }
             AlertKind::Minority { .. } | AlertKind::NodeCopied { .. } => {
                 all(rights, Scope::Cluster)
             }
@@ -181,6 +184,7 @@ pub fn scopes_of(kind: &str) -> Vec<Scope> {
             Scope::MACHINES,
             Scope::Cluster,
             ObjectKind::Subnet.into(),
+            ObjectKind::Subnet6.into(),
             ObjectKind::Artifact.into(),
         ],
         kind => vec![Scope::named(kind).unwrap_or(Scope::Cluster)],

@@ -123,6 +123,7 @@ async fn render(
                 node: node.clone(),
                 nodes: nodes.clone(),
                 token: None,
+                client: None,
             };
             let script = StepScript {
                 job,

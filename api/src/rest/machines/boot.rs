@@ -73,7 +73,14 @@ fn nodes_of(
         let machine = machine(state)?;
         let leased = state.leases_on_cards(machine).map(|lease| lease.address);
         let external = state.external_leases(machine).map(|lease| lease.address);
-        leased.chain(external).next().map(IpAddr::V4)
+        let ipv6 = || {
+            state
+                .addresses6_of(machine)
+                .first()
+                .copied()
+                .map(IpAddr::V6)
+        };
+        leased.chain(external).next().map(IpAddr::V4).or_else(ipv6)
     });
     template::nodes_for(&app.cluster, address)
 }
@@ -108,6 +115,7 @@ async fn render(
             node,
             nodes,
             token: Some(machine_token::HIDDEN.to_owned()),
+            client: None,
         };
         Ok(Job::named(state, &context, &template))
     };

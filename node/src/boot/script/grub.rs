@@ -50,7 +50,10 @@ pub(super) fn text(heading: &Heading, task: &Task, nodes: &[NodeView]) -> String
         }
         Task::Readdress { lines } => {
             say(&mut script, heading, lines);
-            line(&mut script, "net_dhcp");
+            // Only some builds of GRUB can use DHCPv6, under different names.
+            if !heading.is_ipv6() {
+                line(&mut script, "net_dhcp");
+            }
             again(&mut script, heading, nodes, RETRY_SECS);
         }
         Task::Kernel {

@@ -48,6 +48,8 @@ struct Script<'a> {
     nodes: &'a [NodeView],
     /// The MAC, for URLs of scripts.
     mac: String,
+    /// The command that gets an address of the family by which the machine boots.
+    configure: &'static str,
 }
 
 impl<'a> Script<'a> {
@@ -59,6 +61,11 @@ impl<'a> Script<'a> {
                 Some(mac) => mac.to_string(),
                 // netX is the card that iPXE opened last: the one that it boots from.
                 None => "${netX/mac}".to_owned(),
+            },
+            configure: if heading.is_ipv6() {
+                "ifconf -c ipv6"
+            } else {
+                "ifconf -c dhcp"
             },
         };
         script.text.push_str(&about(heading));
@@ -136,7 +143,7 @@ impl<'a> Script<'a> {
 
     fn readdress(&mut self, heading: &Heading, lines: &[String]) {
         self.say(heading, lines);
-        self.line("ifconf -c dhcp ||");
+        self.line(&format!("{} ||", self.configure));
         self.again(heading, RETRY_SECS);
     }
 
@@ -261,7 +268,7 @@ impl<'a> Script<'a> {
         self.line("isset ${netX/mac} || goto closed");
         self.read_again(heading.names_build());
         self.echo("no node answers");
-        self.line("ifconf -c dhcp ||");
+        self.line(&format!("{} ||", self.configure));
         self.line(&format!(
             "chain --replace --autofree --timeout {SILENCE_MS} ${{filename}} ||"
         ));
@@ -288,9 +295,9 @@ impl<'a> Script<'a> {
         });
         self.line("inc card && goto card || goto any");
         self.line(":own");
-        self.line("ifconf -c dhcp net${card} && goto again ||");
+        self.line(&format!("{} net${{card}} && goto again ||", self.configure));
         self.line(":any");
-        self.line("ifconf -c dhcp && goto again ||");
+        self.line(&format!("{} && goto again ||", self.configure));
         self.echo("no NIC gets an address; the machine restarts");
         self.line(&format!("sleep {RETRY_SECS} ||"));
         self.line("reboot ||");

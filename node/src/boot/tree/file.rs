@@ -146,6 +146,7 @@ impl Tree {
                     node: node.clone(),
                     nodes: nodes.to_vec(),
                     token,
+                    client: Some(client.address),
                 };
                 Job::named(state, &context, template)
             };

@@ -56,6 +56,7 @@ impl Tree {
                 node,
                 nodes,
                 token: Some(token.to_owned()),
+                client: Some(client.address),
             };
             let template = file.template.as_str();
             Some(Ok(FinalFile {

@@ -8,7 +8,7 @@ use muster_raft::Placement;
 use muster_render::template;
 use muster_storage::State;
 use muster_storage::model::{LocalBoot, Mac, Platform};
-use muster_storage::state::{BootClient, BootTarget};
+use muster_storage::state::{BootClient, BootSubnet, BootTarget};
 
 use super::super::loaders;
 use super::super::names::{self, Config, Who};
@@ -54,7 +54,7 @@ impl Tree {
         let heading = self.cluster.read(|state| {
             let mac = mac.or_else(|| leased_to(state, client.address));
             let plan = mac.map(|mac| {
-                state.boot_plan_in(&BootClient { mac }, super::subnet_of(state, client.address))
+                state.boot_plan_in(&BootClient { mac }, state.boot_subnet(client.address))
             });
             let machine = plan.as_ref().and_then(|plan| plan.machine);
             Heading {
@@ -162,8 +162,7 @@ impl Tree {
     async fn refuses_loaders(&self, client: Requester) -> Option<String> {
         let refuses = |state: &State| {
             let mac = leased_to(state, client.address)?;
-            let plan =
-                state.boot_plan_in(&BootClient { mac }, super::subnet_of(state, client.address));
+            let plan = state.boot_plan_in(&BootClient { mac }, state.boot_subnet(client.address));
             let refuses = match state.local_boot(plan.machine) {
                 LocalBoot::Refuse => true,
                 LocalBoot::Auto => client.uefi_http,
@@ -213,17 +212,26 @@ const IPXE: [Platform; 4] = [
     Platform::IpxeArm64,
 ];
 
+/// The subnet of a client that has its address from this cluster.
+fn subnet_of_holder(state: &State, address: IpAddr) -> Option<BootSubnet<'_>> {
+    match address.to_canonical() {
+        IpAddr::V4(address) => state.subnet_of_holder(address).map(Into::into),
+        IpAddr::V6(address) => state.served_subnet6(address).map(Into::into),
+    }
+}
+
 /// Whether the machine or its subnet tells iPXE to load something other than Muster's script.
 fn sends_ipxe_elsewhere(state: &State, mac: Option<Mac>, address: IpAddr) -> bool {
-    let IpAddr::V4(address) = address.to_canonical() else {
-        return false;
-    };
-    let machine = mac.and_then(|mac| state.machine_with_mac(mac));
-    let subnet = state.subnet_of_holder(address);
-    let by_loader = subnet.is_some_and(|subnet| {
+    let by_loader = subnet_of_holder(state, address).is_some_and(|subnet| {
         let mut loaders = IPXE.iter().filter_map(|it| state.loader(mac, subnet, *it));
         loaders.any(|loader| !loader.restarts_ipxe())
     });
+    // Only DHCPv4 has options that name a boot file.
+    let IpAddr::V4(address) = address.to_canonical() else {
+        return by_loader;
+    };
+    let machine = mac.and_then(|mac| state.machine_with_mac(mac));
+    let subnet = state.subnet_of_holder(address);
     by_loader
         || machine.is_some_and(|machine| options::machine_names_boot_file(state, machine))
         || !machine.is_some_and(|it| it.boots_from_muster())
@@ -238,10 +246,7 @@ pub(super) fn chained_ipxe(
     mac: Option<Mac>,
     address: IpAddr,
 ) -> Vec<ChainedIpxe> {
-    let IpAddr::V4(address) = address.to_canonical() else {
-        return Vec::new();
-    };
-    let Some(subnet) = state.subnet_of_holder(address) else {
+    let Some(subnet) = subnet_of_holder(state, address) else {
         return Vec::new();
     };
     IPXE.into_iter()

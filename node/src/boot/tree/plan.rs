@@ -1,5 +1,7 @@
 //! Decides what the script of a machine tells its loader to do.
 
+use std::net::IpAddr;
+
 use muster_raft::{Keyring, Placement};
 use muster_render::kernel::{Line, loaded};
 use muster_render::machine_token;
@@ -12,9 +14,7 @@ use uuid::Uuid;
 
 use super::loader::chained_ipxe;
 use super::named_initrds::InitrdSources;
-use super::{
-    CATCH_UP, CONFIRM, Content, Problem, Requester, Tree, addressee, leased_to, subnet_of,
-};
+use super::{CATCH_UP, CONFIRM, Content, Problem, Requester, Tree, addressee, leased_to};
 use crate::boot::provenance::Provenance;
 use crate::boot::script::{self, Build, File, Heading, Language, NamedFile, Places, Task};
 use crate::boot::{arch, fence};
@@ -269,6 +269,24 @@ fn wait_reason(task: &Task) -> String {
     }
 }
 
+/// Why an install does not start for a client with this address, and what to do.
+fn wrong_address(address: IpAddr) -> Vec<String> {
+    let (needed, advice) = match address.to_canonical() {
+        IpAddr::V4(_) => (
+            "one that is leased to it or reserved for it, or, in a subnet of mode proxy, one from the other DHCP server",
+            "if it has moved, end its old lease: muster leases delete ADDRESS",
+        ),
+        IpAddr::V6(_) => (
+            "the one that DHCPv6 makes from its MAC in a subnet6",
+            "check that a subnet6 has this prefix, and that router advertisements have the flag M",
+        ),
+    };
+    let problem = format!(
+        "an install is pending, but {address} is not an address of this machine: it needs {needed};"
+    );
+    vec![problem, advice.to_owned()]
+}
+
 /// Plans the task of the machine with this MAC for each of the nodes, and completes the heading. `attempt` is the open
 /// install attempt, if any.
 fn plan(
@@ -280,7 +298,7 @@ fn plan(
     keyring: Option<&Keyring>,
     heading: &mut Heading,
 ) -> Result<Work, Unopened> {
-    let plan = state.boot_plan_in(&BootClient { mac }, subnet_of(state, heading.address));
+    let plan = state.boot_plan_in(&BootClient { mac }, state.boot_subnet(heading.address));
     heading.machine = plan.machine.map(|machine| machine.name.clone());
     heading.provenance = Provenance::of_script(state, &plan);
     heading.rule = plan.rule;
@@ -297,17 +315,8 @@ fn plan(
         BootTarget::Local => return Ok(Work::Ready(Task::Local(state.local_boot(plan.machine)))),
         BootTarget::Hold { reason } => return Ok(hold(&reason)),
         BootTarget::Install { .. } if !own => {
-            let line = format!(
-                "an install is pending, but {} is not an address of this machine: it needs one that is \
-                 leased to it or reserved for it, or, in a subnet of mode proxy, one from the other DHCP \
-                 server",
-                heading.address
-            );
-            let advice =
-                "if it has moved, end its old lease: muster leases delete ADDRESS".to_owned();
-            return Ok(Work::Ready(Task::Readdress {
-                lines: vec![line + ";", advice],
-            }));
+            let lines = wrong_address(heading.address);
+            return Ok(Work::Ready(Task::Readdress { lines }));
         }
         BootTarget::Install { install, bootenv } => (bootenv, Some(install)),
         BootTarget::Bootenv(bootenv) => (bootenv, None),
@@ -356,6 +365,7 @@ fn plan(
             node: node.clone(),
             nodes: nodes.to_vec(),
             token: token.clone(),
+            client: Some(heading.address),
         };
         let job = match Job::text(state, &context, &bootenv.kernel_args) {
             job if machine.is_none() && bootenv.name == DISCOVERY => job.without_secrets(),

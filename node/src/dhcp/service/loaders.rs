@@ -44,6 +44,11 @@ impl Loaders {
 }
 
 impl Service {
+    /// Whether the directory is known to lack a file.
+    pub fn lacks_loader(&self, name: &str) -> bool {
+        self.loaders.lack(name)
+    }
+
     /// Reads the directory periodically. Never ends.
     pub async fn watch_loaders(self: Arc<Self>) {
         loop {

@@ -212,7 +212,7 @@ impl<'a> PacketView<'a> {
                     self.service
                         .options
                         .service_addresses
-                        .holder_lacks(it, name)
+                        .holder_lacks(it.into(), name)
                 })
             },
             ..view
@@ -238,10 +238,9 @@ impl<'a> PacketView<'a> {
         let address = state
             .service_address_on(&request.client.link)
             .or_else(far)?;
-        // A URL must work at whichever node holds the address.
-        let has_usual_ports =
-            options.tftp_port == 69 && state.members().all(|it| it.boot_port == options.boot_port);
-        (has_usual_ports && options.service_addresses.is_held(address)).then_some(address)
+        options
+            .serves_firmware_at(state, address.into())
+            .then_some(address)
     }
 
     /// The registered address or service address from which this node answers: the one that the packet was sent to, or else one

@@ -81,6 +81,7 @@ fn member(name: &str, address: Ipv4Addr, max_schema: u16) -> Member {
         key_hash: Sha256([0; 32]),
         identifiers: vec![address],
         macs: Vec::new(),
+        addresses6: Vec::new(),
     }
 }
 

@@ -73,6 +73,7 @@ impl<'a> Dependents<'a> {
                 | Object::Content(_)
                 | Object::Settings(_)
                 | Object::Subnet(_)
+                | Object::Subnet6(_)
                 | Object::Reservation(_) => {
                     return None;
                 }

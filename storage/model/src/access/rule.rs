@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::target::{Labels, Part, Scope, Target};
 use crate::rules::{against_labels, invalid};
+use crate::state::IPV6_SCHEMA;
 use crate::{ObjectKind, PowerAction, Rejection};
 
 /// What somebody does.
@@ -145,24 +146,37 @@ impl Rule {
 
     pub(super) fn allows(&self, verb: Verb, target: &Target<'_>) -> bool {
         self.grants(verb, target.scope)
-            && self.is_about(target.scope)
+            && (self.is_about(target.scope) || self.reads_as_subnet(verb, target.scope))
             && (target.key == Part::Any || self.selects(target.labels))
             && admits(self.names.as_deref(), &target.key, matches)
             && admits(self.fields.as_deref(), &target.field, has_field)
     }
 
-    /// Rules that were written before there were power, tasks and pools must not gain them, unless they allow everything.
+    /// Whoever may read subnets may read those of IPv6 too. The built-in roles name only `subnets`.
+    fn reads_as_subnet(&self, verb: Verb, scope: Scope) -> bool {
+        verb == Verb::Read
+            && scope == ObjectKind::Subnet6.into()
+            && self.is_about(ObjectKind::Subnet.into())
+    }
+
+    /// Rules that were written before there were power, tasks, pools and IPv6 subnets must not gain them, unless they
+    /// allow everything.
     fn grants(&self, verb: Verb, scope: Scope) -> bool {
-        let runs_scripts = matches!(
+        let must_be_named = matches!(
             scope,
-            Scope::Objects(ObjectKind::Task | ObjectKind::Workflow | ObjectKind::MachinePool)
+            Scope::Objects(
+                ObjectKind::Task
+                    | ObjectKind::Workflow
+                    | ObjectKind::MachinePool
+                    | ObjectKind::Subnet6
+            )
         );
         let is_meant = |own: Verb| match verb {
             Verb::Power | Verb::Run | Verb::Console | Verb::Firmware => {
                 own == verb || self.kinds.iter().any(|it| it == "*")
             }
             Verb::Claim => scope == Scope::POOLS,
-            Verb::Write | Verb::Delete if runs_scripts => {
+            Verb::Write | Verb::Delete if must_be_named => {
                 own == Verb::Admin || self.kinds.iter().any(|it| scope.is_called(it))
             }
             _ => true,
@@ -235,6 +249,7 @@ impl Rule {
                 | ObjectKind::Zone,
             )) => schema >= 5,
             Some(Scope::POOLS) => schema >= 6,
+            Some(Scope::Objects(ObjectKind::Subnet6)) => schema >= IPV6_SCHEMA,
             other => other.is_some() || word == "*",
         };
         for word in self.kinds.iter().filter(|word| !is_known(word)) {

@@ -4,7 +4,7 @@ use std::net::{Ipv4Addr, Ipv6Addr};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{HelpGroup, Kind, ObjectKind, Subnet};
+use super::{HelpGroup, Kind, ObjectKind, Subnet, Subnet6};
 use crate::command::Rejection;
 use crate::rules::invalid;
 use crate::state::State;
@@ -30,8 +30,8 @@ pub struct Zone {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(extend("examples" = ["The hosts of hall 1"]))]
     pub description: Option<String>,
-    /// The subnets whose hosts have names here, and whose addresses nodes resolve back to names. Default: all. With
-    /// `[]` the zone has only its records.
+    /// The subnets, of IPv4 and IPv6, whose hosts have names here, and whose addresses nodes resolve back to names.
+    /// Default: all. With `[]` the zone has only its records.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(extend("examples" = [["lab"]]))]
     pub subnets: Option<Vec<String>>,
@@ -248,8 +248,13 @@ impl Zone {
 
     /// Whether the hosts of a subnet have names here.
     pub fn covers(&self, subnet: &Subnet) -> bool {
+        self.covers_named(&subnet.name)
+    }
+
+    /// Whether the hosts of the subnets with this name, of either family, have names here.
+    pub fn covers_named(&self, subnet: &str) -> bool {
         let listed = self.subnets.as_ref();
-        self.has_hosts() && listed.is_none_or(|names| names.contains(&subnet.name))
+        self.has_hosts() && listed.is_none_or(|names| names.iter().any(|name| name == subnet))
     }
 
     pub(super) fn against_forwarders(field: &str, forwarders: &[Ipv4Addr]) -> Option<Rejection> {
@@ -323,11 +328,10 @@ impl Kind for Zone {
     }
 
     fn problems(&self, state: &State) -> Vec<String> {
-        let missing = self
-            .subnets
-            .iter()
-            .flatten()
-            .filter(|it| state.subnet(it).is_none());
+        let missing =
+            self.subnets.iter().flatten().filter(|name| {
+                state.subnet(name).is_none() && state.get::<Subnet6>(name).is_none()
+            });
         missing
             .map(|it| format!("subnet `{it}` does not exist"))
             .chain(Self::loops(state, &self.forwarders))

@@ -1,6 +1,6 @@
 //! Alerts: what nodes report because people should look into it.
 
-use std::net::Ipv4Addr;
+use std::net::{Ipv4Addr, Ipv6Addr};
 
 use serde::{Deserialize, Serialize};
 
@@ -131,11 +131,20 @@ pub enum AlertKind {
         /// When it expires.
         at: Timestamp,
     },
+    /// A DHCPv6 client has found that another host uses its address. It gets no other one. Since schema 7.
+    AddressDeclined {
+        /// Name of the IPv6 subnet.
+        subnet: String,
+        /// The address.
+        address: Ipv6Addr,
+        /// The client.
+        client: Option<Mac>,
+    },
 }
 
 impl AlertKind {
     /// All words that [`AlertKind::label`] returns.
-    pub const LABELS: [&str; 12] = [
+    pub const LABELS: [&str; 13] = [
         "foreign_server",
         "address_in_use",
         "minority",
@@ -148,6 +157,7 @@ impl AlertKind {
         "wrong_host",
         "claim_expiring",
         "hardware_fault",
+        "address_declined",
     ];
 
     /// The word for this problem. It is also the key of the event.
@@ -165,6 +175,7 @@ impl AlertKind {
             Self::WrongHost { .. } => "wrong_host",
             Self::ClaimExpiring { .. } => "claim_expiring",
             Self::HardwareFault { .. } => "hardware_fault",
+            Self::AddressDeclined { .. } => "address_declined",
         }
     }
 }

@@ -1,6 +1,6 @@
 //! Machines that nobody has accepted yet, and the hardware of those that are known. Since schema 5.
 
-use std::net::Ipv4Addr;
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
@@ -14,8 +14,11 @@ use crate::{Mac, Revision, Sha256, Timestamp};
 pub struct DiscoveryReport {
     /// The card from which it booted. This is the only MAC that its address vouches for.
     pub mac: Mac,
-    /// Its address.
+    /// Its address, or 0.0.0.0 if it has reported by IPv6.
     pub address: Ipv4Addr,
+    /// Its address, if it has reported by IPv6. Since schema 7.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub address6: Option<Ipv6Addr>,
     /// The hash of a secret that the agent chose at its start.
     pub agent: Sha256,
     /// What it is made of.
@@ -141,6 +144,26 @@ impl Inventory {
 }
 
 impl DiscoveryReport {
+    /// A report that came from this address.
+    pub fn new(mac: Mac, source: IpAddr, agent: Sha256, hardware: Hardware) -> Self {
+        let (address, address6) = match source {
+            IpAddr::V4(address) => (address, None),
+            IpAddr::V6(address) => (Ipv4Addr::UNSPECIFIED, Some(address)),
+        };
+        Self {
+            mac,
+            address,
+            address6,
+            agent,
+            hardware,
+        }
+    }
+
+    /// The address from which it came.
+    pub fn source(&self) -> IpAddr {
+        self.address6.map_or(self.address.into(), IpAddr::V6)
+    }
+
     /// The MAC that it booted from, and then the others.
     pub fn macs(&self) -> impl Iterator<Item = Mac> {
         std::iter::once(self.mac).chain(self.hardware.macs().filter(|it| *it != self.mac))

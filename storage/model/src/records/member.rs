@@ -1,8 +1,8 @@
 //! The members of the cluster, and the tokens with which new nodes join.
 
-use std::net::{IpAddr, Ipv4Addr};
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
-use ipnet::Ipv4Net;
+use ipnet::{Ipv4Net, Ipv6Net};
 use serde::{Deserialize, Serialize};
 
 use crate::{Mac, NodeId, Sha256, Timestamp};
@@ -37,6 +37,9 @@ pub struct Member {
     /// it can have the node's addresses. Since schema 3.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub macs: Vec<Mac>,
+    /// Its stable global IPv6 addresses, while the site has an IPv6 subnet. Since schema 7.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub addresses6: Vec<Ipv6Addr>,
 }
 
 impl Member {
@@ -57,6 +60,21 @@ impl Member {
         };
         let mut known = own.into_iter().chain(self.identifiers.iter().copied());
         known.find(|address| network.contains(address))
+    }
+
+    /// Its IPv6 addresses, the main one first.
+    pub fn all_addresses6(&self) -> impl Iterator<Item = Ipv6Addr> {
+        let own = match self.address {
+            IpAddr::V6(address) => Some(address),
+            IpAddr::V4(_) => None,
+        };
+        own.into_iter().chain(self.addresses6.iter().copied())
+    }
+
+    /// An address of the node in an IPv6 network, if it has one there.
+    pub fn address6_in(&self, network: &Ipv6Net) -> Option<Ipv6Addr> {
+        self.all_addresses6()
+            .find(|address| network.contains(address))
     }
 }
 

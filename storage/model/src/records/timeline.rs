@@ -1,6 +1,6 @@
 //! Timelines: the steps of a booting machine, as the nodes that took part saw them.
 
-use std::net::Ipv4Addr;
+use std::net::{Ipv4Addr, Ipv6Addr};
 
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
@@ -27,6 +27,10 @@ pub struct Timeline {
     /// The addresses that its NICs last took from another DHCP server. Since schema 7.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub external_leases: Vec<ExternalLease>,
+    /// The address that each of its NICs last took by DHCPv6, the latest first. They say in which subnets the machine is,
+    /// for DNS. Since schema 7.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub addresses6: Vec<Ipv6Addr>,
 }
 
 /// An address that a NIC took from the DHCP server of a subnet in proxy mode. Nodes see only the client's request, so
@@ -150,14 +154,44 @@ pub enum Step {
         /// The address.
         address: Ipv4Addr,
     },
+    /// The firmware or a loader was offered an IPv6 address. Since schema 7.
+    Offered6 {
+        /// The address.
+        address: Ipv6Addr,
+    },
+    /// The firmware or a loader got an IPv6 address. Since schema 7.
+    Bound6 {
+        /// The address.
+        address: Ipv6Addr,
+    },
+    /// The OS got an IPv6 address that the machine did not have before. Since schema 7.
+    OsBound6 {
+        /// The address.
+        address: Ipv6Addr,
+    },
 }
 
 impl Step {
+    /// Whether it is an answer of DHCP to the firmware or a loader.
+    pub fn is_dhcp_answer(&self) -> bool {
+        matches!(
+            self,
+            Self::ProxyOffered
+                | Self::Offered { .. }
+                | Self::Bound { .. }
+                | Self::Offered6 { .. }
+                | Self::Bound6 { .. }
+        )
+    }
+
     /// The word for this step in metrics and traces.
     pub fn label(&self) -> &'static str {
         match self {
-            Self::Offered { .. } | Self::ProxyOffered => "offered",
-            Self::Bound { .. } | Self::ExternallyBound { .. } => "bound",
+            Self::Offered { .. } | Self::Offered6 { .. } | Self::ProxyOffered => "offered",
+            Self::Bound { .. }
+            | Self::Bound6 { .. }
+            | Self::OsBound6 { .. }
+            | Self::ExternallyBound { .. } => "bound",
             Self::Loader { .. } => "loader",
             Self::Script { .. } => "script",
             Self::Kernel { .. } => "kernel",

@@ -6,4 +6,5 @@ pub(super) mod loaders;
 pub(super) mod media;
 pub(super) mod plan;
 pub(super) mod signed;
+pub(super) mod subnet;
 pub(super) mod timeline;

@@ -6,6 +6,7 @@ pub(super) mod class;
 pub(super) mod classified;
 mod external_leases;
 pub(super) mod fixed;
+pub(super) mod ipv6;
 pub(super) mod lease_import;
 pub(super) mod offer;
 pub(super) mod service_addresses;

@@ -1,6 +1,7 @@
 //! DNS: the names that hosts have in zones.
 
 pub(super) mod host_names;
+mod ipv6;
 pub(super) mod moves;
 pub(super) mod zone_names;
 pub(super) mod zones;

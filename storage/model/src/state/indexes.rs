@@ -60,6 +60,13 @@ impl State {
             };
             self.pools.set_subnet(key, subnet, &self.leases);
         }
+        if let Some(Object::Subnet6(subnet)) = before {
+            self.subnets6_by_prefix.remove(&subnet.cidr.network());
+        }
+        if let Some(Object::Subnet6(subnet)) = after {
+            self.subnets6_by_prefix
+                .insert(subnet.cidr.network(), key.to_owned());
+        }
         if kind == ObjectKind::Settings {
             let site = self.site_dhcp().clone();
             self.pools.set_site(&site);

@@ -25,6 +25,7 @@ pub use audit::journal::TAIL_OCTETS_MAX;
 pub use boot::media::no_medium;
 pub use boot::plan::{BootClient, BootPlan, BootTarget};
 pub use boot::signed::{SignedLoader, UsualLoader};
+pub use boot::subnet::BootSubnet;
 pub use budgets::{Budget, OBJECT_COST_MAX, too_costly};
 pub use deduplication::{
     KEY_MILLIS, KEY_MILLIS_MIN, KEYS_MAX, RETRIES_MAX, RETRY_MILLIS, Remembered,
@@ -32,6 +33,7 @@ pub use deduplication::{
 pub use dhcp::class::{Layer, LayerSource};
 pub use dhcp::classified::Classified;
 pub use dhcp::fixed::{Fixed, addresses_in};
+pub use dhcp::ipv6::IPV6_SCHEMA;
 pub use dhcp::lease_import::{Adoption, Move};
 pub use dhcp::offer::{Claim, Grant, Offer, PoolUsage};
 pub use discovery::{DISCOVERED_MAX, DISCOVERED_PER_MINUTE, DISCOVERY, Judgement, MachineMatch};

@@ -1,7 +1,7 @@
 //! The tables of the state, and `put`, the only function that changes a row.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
-use std::net::Ipv4Addr;
+use std::net::{Ipv4Addr, Ipv6Addr};
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
@@ -77,6 +77,8 @@ pub struct State {
     pub(super) boots_under_way: BTreeSet<(Timestamp, Uuid)>,
     /// The machines that have addresses from other DHCP servers, by these addresses.
     pub(super) external_leases: BTreeMap<Ipv4Addr, Uuid>,
+    /// The names of the IPv6 subnets, by their prefixes.
+    pub(super) subnets6_by_prefix: BTreeMap<Ipv6Addr, String>,
     pub(super) pools: Pools,
     pub(super) reservations: Reservations,
     pub(super) host_names: HostNames,

@@ -5,7 +5,7 @@
 use std::fmt;
 use std::net::{Ipv4Addr, Ipv6Addr};
 
-use ipnet::Ipv4Net;
+use ipnet::{Ipv4Net, Ipv6Net};
 use serde::{Deserialize, Deserializer, de};
 
 /// The error for a text that is not an address or not a network.
@@ -17,6 +17,10 @@ pub enum BadAddress {
     Network(String),
     #[error("`{0}` is IPv6, but only IPv4 is supported here; write {1}")]
     Six(String, &'static str),
+    #[error("`{0}` is not an IPv6 address, such as 2001:db8:77::10")]
+    Address6(String),
+    #[error("`{0}` is not an IPv6 network; write PREFIX/64, as in 2001:db8:77::/64")]
+    Network6(String),
 }
 
 fn parse_address(text: &str) -> Result<Ipv4Addr, BadAddress> {
@@ -36,7 +40,7 @@ pub fn parse_network(text: &str) -> Result<Ipv4Net, BadAddress> {
         None => (plain, ""),
     };
     if is_six(address) {
-        let example = "a network such as 10.77.0.0/24";
+        let example = "a network such as 10.77.0.0/24, or use the kind `subnet6`";
         return Err(BadAddress::Six(text.to_owned(), example));
     }
     let address: Ipv4Addr = address.parse().map_err(|_| bad())?;
@@ -115,9 +119,13 @@ pub fn maybe_networks<'de, D: Deserializer<'de>>(
         return Option::deserialize(deserializer);
     }
     let parse = |text: &String| {
-        parse_network(text).map_err(|_| {
+        parse_network(text).map_err(|error| {
+            let advice = match error {
+                BadAddress::Six(..) => "; set an IPv6 virtual IP as `service_address` of a subnet6",
+                _ => "",
+            };
             de::Error::custom(format!(
-                "`{text}` is not an IPv4 address with its prefix, such as 10.77.0.10/24"
+                "`{text}` is not an IPv4 address with its prefix, such as 10.77.0.10/24{advice}"
             ))
         })
     };
@@ -125,4 +133,46 @@ pub fn maybe_networks<'de, D: Deserializer<'de>>(
     written
         .map(|all| all.iter().map(parse).collect())
         .transpose()
+}
+
+/// An IPv6 address, read as people write it: also with the brackets that it has in a URL.
+struct Written6(Ipv6Addr);
+
+impl<'de> Deserialize<'de> for Written6 {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        if !deserializer.is_human_readable() {
+            return Ipv6Addr::deserialize(deserializer).map(Self);
+        }
+        text(deserializer, |text| {
+            let plain = text.trim().trim_matches(['[', ']']);
+            plain
+                .parse()
+                .map(Self)
+                .map_err(|_| BadAddress::Address6(text.to_owned()))
+        })
+    }
+}
+
+/// Deserializes an IPv6 address that may be absent.
+pub fn maybe6<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Ipv6Addr>, D::Error> {
+    let written = Option::<Written6>::deserialize(deserializer)?;
+    Ok(written.map(|written| written.0))
+}
+
+/// Deserializes a list of IPv6 addresses.
+pub fn addresses6<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<Ipv6Addr>, D::Error> {
+    let written = Vec::<Written6>::deserialize(deserializer)?;
+    Ok(written.into_iter().map(|written| written.0).collect())
+}
+
+/// Deserializes an IPv6 network.
+pub fn network6<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Ipv6Net, D::Error> {
+    if !deserializer.is_human_readable() {
+        return Ipv6Net::deserialize(deserializer);
+    }
+    text(deserializer, |text| {
+        text.trim()
+            .parse()
+            .map_err(|_| BadAddress::Network6(text.to_owned()))
+    })
 }

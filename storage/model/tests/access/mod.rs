@@ -4,6 +4,7 @@ mod accounts;
 mod jobs;
 mod journal;
 mod may;
+mod subnets6;
 mod teams;
 mod writes;
 

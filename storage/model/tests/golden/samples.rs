@@ -79,6 +79,7 @@ fn member(name: &str, last: u8) -> Member {
         key_hash: Sha256([last; 32]),
         identifiers: vec![[10, 77, 0, last].into()],
         macs: Vec::new(),
+        addresses6: Vec::new(),
     }
 }
 

@@ -203,6 +203,7 @@ fn server(number: u16) -> DiscoveryReport {
     DiscoveryReport {
         mac: mac(number),
         address: [10, 0, 0, 100].into(),
+        address6: None,
         agent: Sha256([1; 32]),
         hardware: Hardware {
             vendor: "Dell Inc.".into(),

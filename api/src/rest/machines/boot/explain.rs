@@ -8,10 +8,8 @@ use muster_render::kernel::{Line, PXELINUX_LACKS_NAMED_INITRDS, loaded};
 use muster_render::template::{self, Job, NodeView, RenderContext};
 use muster_render::{machine_token, virtual_media};
 use muster_storage::access::{Rights, Scope, Target, Verb};
-use muster_storage::model::{
-    Arch, ClientKey, Mac, Medium, ObjectKind, Platform, Sha256, Subnet, iso_path,
-};
-use muster_storage::state::{BootClient, BootTarget, UsualLoader};
+use muster_storage::model::{Arch, ClientKey, Mac, Medium, ObjectKind, Platform, Sha256, iso_path};
+use muster_storage::state::{BootClient, BootSubnet, BootTarget, UsualLoader};
 use muster_types::machines::{self as api, BootFile, BootPlan, BootQuery};
 use muster_types::values::{Fields, to_json};
 use muster_types::{Code, Problem, fields};
@@ -184,7 +182,9 @@ fn explain_in(
     let lease = lease
         .map(|it| &it.object)
         .or_else(|| state.identified_lease(mac));
+    let subnet6 = || state.boot_subnet((*state.addresses6_of(plan.machine?).first()?).into());
     let subnet = lease.and_then(|lease| state.subnet(&lease.subnet));
+    let subnet = subnet.map(BootSubnet::from).or_else(subnet6);
     let loaders = state
         .chosen_loaders(mac, subnet)
         .into_iter()
@@ -239,6 +239,7 @@ fn explain_in(
                     node: node.clone(),
                     nodes: nodes.to_vec(),
                     token: Some(machine_token::HIDDEN.to_owned()),
+                    client: None,
                 };
                 let job = Job::text(state, &context, &bootenv.kernel_args);
                 (node.address, job)
@@ -267,7 +268,7 @@ fn explain_in(
 fn firmware(
     state: &muster_storage::State,
     mac: Mac,
-    subnet: Option<&Subnet>,
+    subnet: Option<BootSubnet<'_>>,
     medium: Option<&Medium>,
 ) -> BootPlan {
     let machine = state.machine_with_mac(mac);

@@ -3,7 +3,7 @@
 
 use super::{Check, Denied};
 use crate::access::{Scope, Target, Verb};
-use crate::{Object, Role, Token, User};
+use crate::{Object, Role, Subnet6, Token, User};
 
 /// The settings that only administrators change: they decide who gets in, what is recorded, or when the schema is raised.
 const ADMIN_SETTINGS: [&str; 9] = [
@@ -44,6 +44,9 @@ impl Check<'_> {
                     None => return Ok(()),
                 }
             }
+            Object::Subnet6(subnet) if self.changes_virtual_ip(verb, subnet) => {
+                "service_address: you may not change a virtual IP".to_owned()
+            }
             _ => return Ok(()),
         };
         Err(Denied::because(
@@ -51,6 +54,13 @@ impl Check<'_> {
             &Target::object(self.state, object),
             format!("{why}; ask an administrator"),
         ))
+    }
+
+    /// A virtual IP is in the certificate of each node, and can be taken from another host.
+    fn changes_virtual_ip(&self, verb: Verb, subnet: &Subnet6) -> bool {
+        let stored = self.state.get::<Subnet6>(&subnet.name);
+        let wanted = subnet.service_address.filter(|_| verb != Verb::Delete);
+        stored.and_then(|stored| stored.service_address) != wanted
     }
 
     /// Whether a user changes its own password, and nothing else.

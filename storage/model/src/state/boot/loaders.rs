@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::net::Ipv4Addr;
 
+use super::subnet::BootSubnet;
 use crate::state::objects::params::GLOBAL;
 use crate::state::table::State;
 use crate::{LeaseState, Loader, Loaders, LocalBoot, Mac, Machine, Platform, Profile, Subnet};
@@ -13,7 +14,7 @@ use crate::{LeaseState, Loader, Loaders, LocalBoot, Mac, Machine, Platform, Prof
 enum Origin<'a> {
     Machine(&'a str),
     Profile(&'a str),
-    Subnet(&'a str),
+    Subnet(BootSubnet<'a>),
 }
 
 impl fmt::Display for Origin<'_> {
@@ -21,7 +22,7 @@ impl fmt::Display for Origin<'_> {
         match self {
             Self::Machine(name) => write!(f, "machine `{name}`"),
             Self::Profile(name) => write!(f, "profile `{name}`"),
-            Self::Subnet(name) => write!(f, "subnet `{name}`"),
+            Self::Subnet(subnet) => write!(f, "{} `{}`", subnet.kind, subnet.name),
         }
     }
 }
@@ -32,10 +33,10 @@ impl State {
     pub fn loader<'a>(
         &'a self,
         mac: Option<Mac>,
-        subnet: &'a Subnet,
+        subnet: impl Into<BootSubnet<'a>>,
         platform: Platform,
     ) -> Option<&'a Loader> {
-        self.loaders_by_precedence(mac, Some(subnet))
+        self.loaders_by_precedence(mac, Some(subnet.into()))
             .find_map(|(_, loaders)| loaders.get(platform))
     }
 
@@ -43,7 +44,7 @@ impl State {
     pub fn chosen_loaders(
         &self,
         mac: Mac,
-        subnet: Option<&Subnet>,
+        subnet: Option<BootSubnet<'_>>,
     ) -> BTreeMap<Platform, (String, Loader)> {
         let mut chosen = BTreeMap::new();
         for (origin, loaders) in self.loaders_by_precedence(Some(mac), subnet) {
@@ -58,7 +59,7 @@ impl State {
     fn loaders_by_precedence<'a>(
         &'a self,
         mac: Option<Mac>,
-        subnet: Option<&'a Subnet>,
+        subnet: Option<BootSubnet<'a>>,
     ) -> impl Iterator<Item = (Origin<'a>, &'a Loaders)> {
         let machine = mac.and_then(|mac| self.machine_with_mac(mac));
         let own = machine
@@ -67,7 +68,7 @@ impl State {
         let profiles = self
             .profiles_of(machine)
             .map(|profile| (Origin::Profile(&profile.name), &profile.loaders));
-        let subnet = subnet.map(|subnet| (Origin::Subnet(&subnet.name), &subnet.loaders));
+        let subnet = subnet.map(|subnet| (Origin::Subnet(subnet), subnet.loaders));
         own.chain(profiles).chain(subnet)
     }
 

@@ -7,7 +7,7 @@ use crate::rules::invalid;
 use crate::state::DISCOVERY;
 use crate::state::table::State;
 use crate::{
-    Arch, Artifact, Bootenv, InstallPhase, Kind as _, Machine, Medium, ObjectKind, Subnet, Template,
+    Arch, Artifact, Bootenv, InstallPhase, Kind as _, Machine, Medium, ObjectKind, Template,
 };
 
 /// The param that chooses among several media of a system.
@@ -154,11 +154,11 @@ impl State {
         if self.medium_of(&self.settings().unknown_bootenv, None) == Some(medium) {
             return Some("the setting `unknown_bootenv`".to_owned());
         }
-        let discovering = self.all::<Subnet>().find(|it| it.discovery);
+        let discovering = self.boot_subnets().find(|subnet| subnet.discovery);
         if let Some(subnet) =
             discovering.filter(|_| self.medium_of(DISCOVERY, None) == Some(medium))
         {
-            return Some(format!("`discovery` of subnet `{}`", subnet.name));
+            return Some(format!("`discovery` of {} `{}`", subnet.kind, subnet.name));
         }
         let mut holders = self.holders(INSTALL_MEDIUM).map(|record| &record.object);
         let value = Value::from(name.as_str());

@@ -2,11 +2,12 @@
 
 use std::collections::BTreeSet;
 
+use super::subnet::BootSubnet;
 use crate::state::table::State;
 use crate::state::{DISCOVERY, no_medium};
 use crate::{
     Bootenv, ClientKey, InitrdSource, Install, Kind as _, LOCAL, Mac, Machine, Object, ObjectKind,
-    Reference, Settings, Subnet,
+    Reference, Settings,
 };
 
 /// A machine that asks what to boot.
@@ -56,7 +57,11 @@ impl State {
     }
 
     /// What this client boots now. `subnet` is where it asks from, if the caller knows that.
-    pub fn boot_plan_in(&self, client: &BootClient, subnet: Option<&Subnet>) -> BootPlan<'_> {
+    pub fn boot_plan_in(
+        &self,
+        client: &BootClient,
+        subnet: Option<BootSubnet<'_>>,
+    ) -> BootPlan<'_> {
         let machine = self.machine_with_mac(client.mac);
         let (name, origin) = match machine {
             Some(machine) => (
@@ -125,21 +130,23 @@ impl State {
     }
 
     /// The bootenv of a MAC that no machine owns, and what says so.
-    fn bootenv_of_unknown(&self, mac: Mac, subnet: Option<&Subnet>) -> (String, String) {
+    fn bootenv_of_unknown(&self, mac: Mac, subnet: Option<BootSubnet<'_>>) -> (String, String) {
         let key = ClientKey::Mac(mac);
         let leased = || {
             let by_mac = self.leases_of(&key).max_by_key(|it| it.updated_at);
             let by_id = || self.identified_lease(mac).filter(|_| self.schema() >= 6);
             let lease = by_mac.map(|it| &it.object).or_else(by_id)?;
-            self.subnet(&lease.subnet)
+            self.subnet(&lease.subnet).map(BootSubnet::from)
         };
-        let (name, origin) = match subnet.or_else(leased).filter(|it| it.discovery) {
+        let reported = || self.boot_subnet(self.discovered(mac)?.sighting.address6?.into());
+        let subnet = subnet.or_else(leased).or_else(reported);
+        let (name, origin) = match subnet.filter(|subnet| subnet.discovery) {
             _ if self.discovered(mac).is_some_and(|it| it.ignored) => {
                 (LOCAL.to_owned(), "`muster machines ignore`".to_owned())
             }
             Some(subnet) => (
                 DISCOVERY.to_owned(),
-                format!("`discovery` of subnet `{}`", subnet.name),
+                format!("`discovery` of {} `{}`", subnet.kind, subnet.name),
             ),
             None => (
                 self.settings().unknown_bootenv.clone(),

@@ -6,8 +6,9 @@
 use serde_json::Value;
 
 use super::plan::{BootClient, BootTarget};
+use super::subnet::BootSubnet;
 use crate::state::table::State;
-use crate::{Arch, Bootenv, Loader, Mac, Machine, Medium, Sha256, Subnet};
+use crate::{Arch, Bootenv, Loader, Mac, Machine, Medium, Sha256};
 
 /// The param that says that a machine starts only signed programs.
 const SECURE_BOOT: &str = "secure-boot";
@@ -50,7 +51,7 @@ impl State {
     /// What the UEFI firmware with this MAC loads instead of its usual loader, if anything.
     pub fn signed_loader(
         &self,
-        (mac, subnet): (Mac, Option<&Subnet>),
+        (mac, subnet): (Mac, Option<BootSubnet<'_>>),
         arch: Arch,
         usual: UsualLoader,
     ) -> Option<SignedLoader> {

@@ -1,7 +1,7 @@
 //! Explains the names of a zone to people: where each comes from, why a host has none, and which merge or loop.
 
 use std::collections::BTreeMap;
-use std::net::Ipv4Addr;
+use std::net::{Ipv4Addr, Ipv6Addr};
 
 use super::host_names::{first_label, label_of, name_of};
 use crate::state::table::State;
@@ -59,6 +59,8 @@ pub struct ListedName {
     pub record_type: RecordType,
     /// Their values.
     pub values: Vec<String>,
+    /// The values of the AAAA records that it has from IPv6 subnets.
+    pub addresses6: Vec<Ipv6Addr>,
     /// Why it has no name, or whom it shares it with.
     pub note: Option<String>,
 }
@@ -149,6 +151,7 @@ impl State {
             name: note.is_none().then(|| record.name_in(&zone.name)),
             record_type: record.record_type,
             values: vec![record.value.clone()],
+            addresses6: Vec::new(),
             note,
         }
     }
@@ -187,6 +190,7 @@ impl State {
                 false => RecordType::Aaaa,
             },
             values: vec![node.address.to_string()],
+            addresses6: self.node_addresses6(zone, node),
             note: None,
         })
     }
@@ -204,17 +208,19 @@ impl State {
         addresses.retain(|it| self.is_covered(zone, *it));
         addresses.sort_unstable();
         addresses.dedup();
+        let addresses6 = self.host_addresses6(zone, host);
         let why = if let Some(inner) = self.zone_of(&name).filter(|it| it.name != zone.name) {
             format!("{name} belongs to zone `{}`", inner.name)
         } else if zone.fixed(zone.relative(&name)?).is_some() {
             format!("a fixed record has the name {name}")
         } else if self.members().any(|it| zone.name_of_node(it) == name) {
             format!("a node has the name {name}")
-        } else if addresses.is_empty() {
+        } else if addresses.is_empty() && addresses6.is_empty() {
             "it has no address in the subnets of the zone".to_owned()
         } else {
             return Some(ListedName {
                 note: self.merges(zone, host),
+                addresses6,
                 ..ListedName::served(name, &addresses)
             });
         };

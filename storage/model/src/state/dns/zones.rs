@@ -3,7 +3,7 @@
 //!
 //! Names here are in lower case, and have no dot at the end.
 
-use std::net::Ipv4Addr;
+use std::net::{IpAddr, Ipv4Addr};
 
 use super::host_names::{first_label, label_of, name_of};
 use crate::state::table::State;
@@ -105,13 +105,13 @@ impl State {
     /// The zone in which the addresses of a subnet have their names: one that lists it, else that of its `domain_name`,
     /// else the first for all subnets.
     pub fn zone_of_subnet(&self, subnet: &Subnet) -> Option<&Zone> {
-        let is_its_domain = |zone: &Zone| {
-            subnet
-                .domain_name
-                .as_ref()
-                .is_some_and(|it| it.eq_ignore_ascii_case(&zone.name))
-        };
-        let zones = self.all::<Zone>().filter(|it| it.covers(subnet));
+        self.zone_for(&subnet.name, subnet.domain_name.as_deref())
+    }
+
+    pub(super) fn zone_for(&self, subnet: &str, domain: Option<&str>) -> Option<&Zone> {
+        let is_its_domain =
+            |zone: &Zone| domain.is_some_and(|domain| domain.eq_ignore_ascii_case(&zone.name));
+        let zones = self.all::<Zone>().filter(|zone| zone.covers_named(subnet));
         zones.min_by_key(|it| (it.subnets.is_none(), !is_its_domain(it)))
     }
 
@@ -156,13 +156,7 @@ impl State {
             return Some(records);
         }
         if let Some(node) = self.members().find(|it| zone.is_name_of_node(name, it)) {
-            return Some(vec![match near
-                .and_then(|it| node.address_in(&it.cidr))
-                .map_or(node.address, Into::into)
-            {
-                std::net::IpAddr::V4(address) => RecordValue::A(address),
-                std::net::IpAddr::V6(address) => RecordValue::Aaaa(address),
-            }]);
+            return Some(self.records_of_node(zone, node, near));
         }
         let owners = Vec::from_iter(self.hosts_named(zone, name));
         let mut addresses = Vec::from_iter(owners.iter().flat_map(|it| self.addresses_of(it, now)));
@@ -173,7 +167,29 @@ impl State {
             || relative == ZoneRecord::APEX
             || zone.has_records_below(relative)
             || self.host_names.has_below(name);
-        exists.then(|| addresses.into_iter().map(RecordValue::A).collect())
+        let addresses6 = owners
+            .iter()
+            .flat_map(|owner| self.host_addresses6(zone, owner));
+        let records = addresses.into_iter().map(RecordValue::A);
+        exists.then(|| records.chain(addresses6.map(RecordValue::Aaaa)).collect())
+    }
+
+    fn records_of_node(
+        &self,
+        zone: &Zone,
+        node: &Member,
+        near: Option<&Subnet>,
+    ) -> Vec<RecordValue> {
+        let nearby = near.and_then(|subnet| node.address_in(&subnet.cidr));
+        let first = match nearby.map_or(node.address, IpAddr::V4) {
+            IpAddr::V4(address) => RecordValue::A(address),
+            IpAddr::V6(address) => RecordValue::Aaaa(address),
+        };
+        let others = self
+            .node_addresses6(zone, node)
+            .into_iter()
+            .map(RecordValue::Aaaa);
+        std::iter::once(first).chain(others).collect()
     }
 
     /// The machines and reservations that have a name in a zone.

@@ -1,0 +1,295 @@
+//! DHCPv6 (RFC 8415). An address follows from the prefix and the MAC, so every node gives the same answer, also without a
+//! quorum (ADR 37).
+//!
+//! [`message`] is the wire format, [`client`] says who asks, and [`decide`] and [`boot_url`] choose the answer. These are
+//! pure. `service` acts on an answer, and this file keeps the `sockets` open while the site has an IPv6 subnet.
+
+pub mod boot_url;
+pub mod client;
+pub mod decide;
+pub mod message;
+mod service;
+mod sockets;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::{IpAddr, Ipv6Addr};
+use std::sync::Arc;
+use std::time::Duration;
+
+use muster_raft::Cluster;
+use nix::net::if_::if_nametoindex;
+use parking_lot::{Mutex, RwLock};
+use serde::{Deserialize, Serialize};
+use tokio::task::coop::consume_budget;
+use tokio_util::task::AbortOnDropHandle;
+
+use crate::dhcp::{self, Interfaces};
+use crate::ethernet::ipv6_addresses;
+use crate::service_address;
+use service::Service;
+pub use service::describe;
+use sockets::{LinkSocket, Membership, ServerSocket};
+
+/// How often the subnets and the interfaces are read again.
+const RESCAN: Duration = Duration::from_millis(500);
+
+/// The pause after an error of a socket.
+const PAUSE: Duration = Duration::from_millis(50);
+
+/// An interface on which a node serves DHCPv6.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct ServedLink {
+    /// Its name.
+    pub name: String,
+    /// Its stable global addresses.
+    pub addresses: Vec<Ipv6Addr>,
+}
+
+/// The served interfaces that have a global IPv6 address, by their indices.
+pub fn links(interfaces: &Interfaces) -> BTreeMap<u32, ServedLink> {
+    let mut links: BTreeMap<u32, ServedLink> = BTreeMap::new();
+    for entry in ipv6_addresses::stable() {
+        let is_served = match interfaces {
+            Interfaces::All => entry.interface != "lo",
+            Interfaces::None => false,
+            Interfaces::Named(names) => names.contains(&entry.interface),
+        };
+        if is_served {
+            let link = links.entry(entry.index).or_default();
+            link.name = entry.interface;
+            link.addresses.push(entry.address);
+        }
+    }
+    links
+}
+
+/// What a node reports about its DHCPv6 service.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Status {
+    /// The interfaces on which it listens.
+    pub links: Vec<ServedLink>,
+    /// What does not work, each with the remedy.
+    pub problems: Vec<String>,
+    /// The link addresses that relays have named lately, and that are in no IPv6 subnet.
+    pub unknown_links: Vec<Ipv6Addr>,
+}
+
+/// The DHCPv6 service of a node. Clones share it.
+#[derive(Clone)]
+pub struct Server {
+    cluster: Cluster,
+    options: dhcp::Options,
+    service: Arc<Service>,
+    status: Arc<Mutex<Status>>,
+}
+
+impl Server {
+    /// Creates the service without starting it. It serves the same interfaces as DHCPv4.
+    pub fn new(cluster: Cluster, dhcp: &dhcp::Server) -> Self {
+        Self {
+            service: Arc::new(Service::new(cluster.clone(), dhcp.clone())),
+            cluster,
+            options: dhcp.options().clone(),
+            status: Arc::default(),
+        }
+    }
+
+    /// Where it listens, and what does not work.
+    pub fn status(&self) -> Status {
+        let unknown_links = self.service.unknown_links();
+        Status {
+            unknown_links,
+            ..self.status.lock().clone()
+        }
+    }
+
+    /// Serves for ever. A port that is taken stops nothing else, and is tried again.
+    pub async fn serve(self) {
+        let mut listener = None;
+        loop {
+            let (is_wanted, virtual_ips) = self
+                .cluster
+                .read(|state| (state.serves_dhcp6(), state.virtual_ips()));
+            let mut status = Status::default();
+            if !is_wanted || self.options.interfaces == Interfaces::None {
+                listener = None;
+            } else if listener.is_none() {
+                match Listener::open(&self.service, &self.options.interfaces) {
+                    Ok(opened) => listener = Some(opened),
+                    Err(error) => status.problems.push(format!(
+                        "cannot listen on UDP port 547: {error}; stop any other DHCPv6 server or relay on this host, and \
+                         run the node with CAP_NET_BIND_SERVICE"
+                    )),
+                }
+            }
+            if let Some(listener) = &mut listener {
+                status = listener.follow(links(&self.options.interfaces));
+            }
+            let unserved = virtual_ips.iter().map(|network| network.addr());
+            let unserved: BTreeSet<IpAddr> = unserved
+                .filter(|_| is_wanted && listener.is_none())
+                .collect();
+            self.options
+                .service_addresses
+                .set_closed(service_address::Service::Dhcp6, unserved);
+            self.report(status);
+            tokio::time::sleep(RESCAN).await;
+        }
+    }
+
+    fn report(&self, status: Status) {
+        let mut known = self.status.lock();
+        for problem in status
+            .problems
+            .iter()
+            .filter(|problem| !known.problems.contains(problem))
+        {
+            tracing::warn!(problem, "DHCPv6 does not work as it should");
+        }
+        for link in status
+            .links
+            .iter()
+            .filter(|link| !known.links.contains(link))
+        {
+            tracing::info!(interface = link.name, addresses = ?link.addresses, "serving DHCPv6 on this interface");
+        }
+        *known = status;
+    }
+}
+
+/// The open sockets.
+struct Listener {
+    receiver: Arc<Receiver>,
+    _relays: AbortOnDropHandle<()>,
+    links: BTreeMap<u32, OpenLink>,
+}
+
+/// The sockets of one interface.
+struct OpenLink {
+    _membership: Membership,
+    /// The task that reads frames, or why there is none.
+    frames: Result<AbortOnDropHandle<()>, String>,
+}
+
+/// What the tasks of the sockets share.
+struct Receiver {
+    service: Arc<Service>,
+    socket: ServerSocket,
+    interfaces: Interfaces,
+    /// The addresses of each served interface, and whether a [`LinkSocket`] hears its clients.
+    links: RwLock<BTreeMap<u32, (Vec<Ipv6Addr>, bool)>>,
+}
+
+impl Listener {
+    fn open(service: &Arc<Service>, interfaces: &Interfaces) -> std::io::Result<Self> {
+        let receiver = Arc::new(Receiver {
+            service: Arc::clone(service),
+            socket: ServerSocket::open()?,
+            interfaces: interfaces.clone(),
+            links: RwLock::default(),
+        });
+        Ok(Self {
+            _relays: AbortOnDropHandle::new(tokio::spawn(Arc::clone(&receiver).read_datagrams())),
+            receiver,
+            links: BTreeMap::new(),
+        })
+    }
+
+    /// Opens and closes the sockets of interfaces that have come and gone.
+    fn follow(&mut self, present: BTreeMap<u32, ServedLink>) -> Status {
+        self.links.retain(|index, open| {
+            present.contains_key(index)
+                && !open
+                    .frames
+                    .as_ref()
+                    .is_ok_and(AbortOnDropHandle::is_finished)
+        });
+        let (mut status, mut served) = (Status::default(), BTreeMap::new());
+        for (index, link) in present {
+            match self
+                .open_link(index)
+                .map(|open| open.frames.as_ref().err().cloned())
+            {
+                Ok(frames_error) => {
+                    served.insert(index, (link.addresses.clone(), frames_error.is_none()));
+                    status.problems.extend(frames_error.map(|error| {
+                        format!("cannot read the MACs of clients on {}: {error}; run the node with CAP_NET_RAW", link.name)
+                    }));
+                    status.links.push(link);
+                }
+                Err(error) => status.problems.push(format!(
+                    "cannot join the DHCPv6 groups on {}: {error}",
+                    link.name
+                )),
+            }
+        }
+        *self.receiver.links.write() = served;
+        status
+    }
+
+    fn open_link(&mut self, index: u32) -> std::io::Result<&OpenLink> {
+        use std::collections::btree_map::Entry;
+        Ok(match self.links.entry(index) {
+            Entry::Occupied(open) => open.into_mut(),
+            Entry::Vacant(free) => {
+                let read = |socket| {
+                    AbortOnDropHandle::new(tokio::spawn(
+                        Arc::clone(&self.receiver).read_frames(socket),
+                    ))
+                };
+                free.insert(OpenLink {
+                    _membership: Membership::join(index)?,
+                    frames: LinkSocket::open(index)
+                        .map(read)
+                        .map_err(|error| error.to_string()),
+                })
+            }
+        })
+    }
+}
+
+impl Receiver {
+    async fn read_datagrams(self: Arc<Self>) {
+        loop {
+            let Ok(datagram) = self.socket.receive().await else {
+                tokio::time::sleep(PAUSE).await;
+                continue;
+            };
+            let link = self.links.read().get(&datagram.index).cloned();
+            match link {
+                Some((_, true)) if LinkSocket::hears(&datagram) => {}
+                Some((addresses, _)) => self.service.handle(&self.socket, &datagram, addresses),
+                None if self.admits_relays_on(datagram.index) => {
+                    self.service.handle(&self.socket, &datagram, Vec::new())
+                }
+                None => {}
+            }
+            // A flood of packets must not keep other tasks from running.
+            consume_budget().await;
+        }
+    }
+
+    /// In a routed network, relays reach the node through interfaces that have no global address.
+    fn admits_relays_on(&self, index: u32) -> bool {
+        match &self.interfaces {
+            Interfaces::All => true,
+            Interfaces::None => false,
+            Interfaces::Named(names) => names
+                .iter()
+                .any(|name| name == "lo" || if_nametoindex(name.as_str()) == Ok(index)),
+        }
+    }
+
+    /// Ends when the interface goes down. The next scan opens it again.
+    async fn read_frames(self: Arc<Self>, socket: LinkSocket) {
+        while let Ok(datagram) = socket.receive().await {
+            let link = self.links.read().get(&datagram.index).cloned();
+            if let Some((addresses, _)) = link {
+                self.service.handle(&self.socket, &datagram, addresses);
+            }
+            consume_budget().await;
+        }
+    }
+}
