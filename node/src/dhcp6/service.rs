@@ -107,7 +107,7 @@ impl Service {
         let packet = match Packet::decode(&datagram.payload) {
             Ok(packet) => packet,
             Err(problem) => {
-                tracing::debug!(source = %datagram.source, error = %problem, "dropping a DHCPv6 packet");
+                tracing::debug!(client = %datagram.source, error = %problem, "dropping a DHCPv6 packet");
                 return counter!(DROPPED, "reason" => problem.label()).increment(1);
             }
         };
@@ -126,7 +126,7 @@ impl Service {
         };
         let kind = packet.message.kind.label();
         let mac = client::mac(&packet, &arrival).map(tracing::field::display);
-        tracing::debug!(kind, mac, source = %datagram.source, outcome, "DHCPv6 request");
+        tracing::debug!(kind, mac, client = %datagram.source, outcome, "DHCPv6 request");
         counter!(OUTCOMES, "type" => kind, "outcome" => outcome).increment(1);
     }
 
