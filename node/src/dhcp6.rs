@@ -8,6 +8,7 @@ pub mod boot_url;
 pub mod client;
 pub mod decide;
 pub mod message;
+mod peers;
 mod service;
 mod sockets;
 
@@ -25,7 +26,9 @@ use tokio_util::task::AbortOnDropHandle;
 
 use crate::dhcp::{self, Interfaces};
 use crate::ethernet::ipv6_addresses;
+use crate::gossip::Gossip as _;
 use crate::service_address;
+use peers::Listening;
 use service::Service;
 pub use service::describe;
 use sockets::{LinkSocket, Membership, ServerSocket};
@@ -107,6 +110,13 @@ impl Server {
 
     /// Serves for ever. A port that is taken stops nothing else, and is tried again.
     pub async fn serve(self) {
+        tokio::join!(
+            self.service.peers.follow(&self.cluster),
+            self.keep_listening()
+        );
+    }
+
+    async fn keep_listening(&self) {
         let mut listener = None;
         loop {
             let (is_wanted, virtual_ips) = self
@@ -139,7 +149,16 @@ impl Server {
         }
     }
 
+    /// Tells the peers, the log and `doctor`.
     fn report(&self, status: Status) {
+        if !status.links.is_empty() && self.service.is_healthy() {
+            let addresses = status
+                .links
+                .iter()
+                .flat_map(|link| link.addresses.clone())
+                .collect();
+            Listening { addresses }.tell(&self.cluster);
+        }
         let mut known = self.status.lock();
         for problem in status
             .problems

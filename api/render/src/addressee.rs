@@ -36,13 +36,17 @@ pub fn is_of(state: &State, machine: &Machine, address: IpAddr) -> bool {
         && !has_other_reservation(state, machine, address)
 }
 
-/// In a subnet that DHCPv6 serves, only the addresses that are made from the MACs of the machine count. Elsewhere, a
-/// link-local address never does: any host can give itself one (RFC 4291 §2.5.6).
+/// In a subnet that DHCPv6 serves, only the addresses that are made from the MACs of the machine count. Any host there can
+/// give itself one, so a machine that is known by IPv4 must have been seen to take it. Elsewhere, a link-local address never
+/// counts (RFC 4291 §2.5.6).
 fn is_of6(state: &State, machine: &Machine, address: Ipv6Addr) -> bool {
     if state.served_subnet6(address).is_some() {
-        return state
+        let is_derived = state
             .nic_at6(address)
             .is_some_and(|mac| machine.macs.contains(&mac));
+        return is_derived
+            && (!has_ipv4_address(state, machine)
+                || state.addresses6_of(machine).contains(&address));
     }
     !address.is_unicast_link_local()
         && is_foreign_network(state, None)
@@ -58,8 +62,15 @@ pub fn is_checked(state: &State, machine: &Machine) -> bool {
             .any(|kept| subnet.cidr.contains(&kept)),
         _ => false,
     };
+    let is_open_by_ipv6 = state.serves_dhcp6() && !has_ipv4_address(state, machine);
     has_lease(state, machine)
-        || (!is_foreign_network(state, None) && state.all::<Subnet>().all(is_closed))
+        || (!is_foreign_network(state, None)
+            && !is_open_by_ipv6
+            && state.all::<Subnet>().all(is_closed))
+}
+
+fn has_ipv4_address(state: &State, machine: &Machine) -> bool {
+    has_lease(state, machine) || state.kept_for(machine).next().is_some()
 }
 
 /// Whether the address is in a `reserved-only` subnet in which the machine has a reservation.

@@ -39,7 +39,7 @@ pub(super) async fn render(
             node,
             nodes,
             token: None,
-            client: peer,
+            client: None,
         };
         let step = StepScript {
             job,

@@ -2,13 +2,12 @@
 
 use std::net::{Ipv6Addr, SocketAddr};
 
+use muster_storage::State;
 use muster_storage::model::{Loader, Mac, Member, Platform, Subnet6};
-use muster_storage::{NodeId, State};
 
 use super::client::Arrival;
 use crate::boot::first_loader::{FirstLoader, LoaderFiles, LoaderSource, peer_for};
 use crate::boot::script::dashed;
-use crate::dhcp::rank;
 use crate::dhcp::request::Firmware;
 
 /// The nodes from which firmware can load, as this node sees them.
@@ -21,32 +20,6 @@ pub struct BootServers<'a> {
     pub is_usable: &'a dyn Fn(Ipv6Addr) -> bool,
     /// Whether the holder of a virtual IP lacks a file in its loader directory.
     pub holder_lacks: &'a dyn Fn(Ipv6Addr, &str) -> bool,
-}
-
-impl BootServers<'_> {
-    /// The other live nodes that have an address in a subnet.
-    pub fn peers_in<'s>(
-        &'s self,
-        state: &'s State,
-        subnet: &'s Subnet6,
-    ) -> impl Iterator<Item = &'s Member> {
-        state.members().filter(|member| {
-            member.id != self.files.node
-                && (self.files.live)(member.id)
-                && member.address6_in(&subnet.cidr).is_some()
-        })
-    }
-
-    /// Whether this node comes first, of those in a subnet, for the client with this address.
-    pub fn is_first_for(&self, state: &State, subnet: &Subnet6, client: Ipv6Addr) -> bool {
-        let own = self.files.node;
-        let nodes: Vec<NodeId> = self
-            .peers_in(state, subnet)
-            .map(|peer| peer.id)
-            .chain([own])
-            .collect();
-        rank::first(&client.octets(), None, &nodes) == Some(own)
-    }
 }
 
 /// Firmware that asks what to boot.

@@ -3,13 +3,14 @@
 use std::net::Ipv6Addr;
 
 use ipnet::Ipv6Net;
-use muster_storage::State;
 use muster_storage::model::{AlertKind, Mac, Step, Subnet6, Subnet6Mode};
+use muster_storage::{NodeId, State};
 use uuid::Uuid;
 
 use super::boot_url::{self, BootRequest, BootServers};
 use super::client::{self, Arrival};
 use super::message::{Association, Message, MessageType, Options, Packet, Relay, Status, code};
+use crate::dhcp::rank;
 use crate::dhcp::request::Firmware;
 
 /// The most identity associations of one kind that are answered, and the most addresses in one. They bound the reply.
@@ -30,6 +31,8 @@ pub struct NodeStatus<'a> {
     pub is_healthy: bool,
     /// Whether it is about to stop.
     pub is_draining: bool,
+    /// The healthy peers that listen on the link of a subnet.
+    pub peers_on_link: &'a dyn Fn(&Subnet6) -> Vec<NodeId>,
     /// Where firmware can load its files.
     pub boot_servers: BootServers<'a>,
 }
@@ -199,6 +202,8 @@ struct Exchange<'a> {
     arrival: &'a Arrival,
     node: &'a NodeStatus<'a>,
     subnet: &'a Subnet6,
+    /// The healthy peers that hear the packet too.
+    listening_peers: Vec<NodeId>,
     mac: Option<Mac>,
     address: Ipv6Addr,
     firmware: Option<Firmware>,
@@ -224,10 +229,13 @@ impl<'a> Exchange<'a> {
         {
             return Err(Silence::UnknownClient);
         }
-        let is_heard_by_peer = || {
-            packet.relays.is_empty() && node.boot_servers.peers_in(state, subnet).next().is_some()
+        // A relay may have sent the packet to this node alone.
+        let listening_peers = if packet.relays.is_empty() {
+            (node.peers_on_link)(subnet)
+        } else {
+            Vec::new()
         };
-        if node.is_draining && is_heard_by_peer() {
+        if node.is_draining && !listening_peers.is_empty() {
             return Err(Silence::Draining);
         }
         Ok(Self {
@@ -236,6 +244,7 @@ impl<'a> Exchange<'a> {
             arrival,
             node,
             subnet,
+            listening_peers,
             mac,
             address: client::address(
                 subnet,
@@ -364,19 +373,17 @@ impl<'a> Exchange<'a> {
 
     /// Whether this node records the exchange. All nodes on a link answer it, and one record is enough.
     fn is_reporter(&self) -> bool {
-        !self.packet.relays.is_empty()
-            || self
-                .node
-                .boot_servers
-                .is_first_for(self.state, self.subnet, self.address)
+        let own = self.node.boot_servers.files.node;
+        let mut candidates = self.listening_peers.clone();
+        candidates.extend(self.node.is_healthy.then_some(own));
+        rank::first(&self.address.octets(), None, &candidates).is_none_or(|first| first == own)
     }
 
     fn step(&self) -> Option<(Uuid, Step)> {
         let machine = self.state.machine_with_mac(self.mac?)?;
         self.associations.first()?;
         let address = self.address;
-        let timeline = self.state.timeline(machine.uuid);
-        let is_new = timeline.is_none_or(|timeline| !timeline.addresses6.contains(&address));
+        let is_new = self.state.is_new_address6(machine, address);
         let step = match (self.kind(), self.firmware) {
             (MessageType::Solicit, Some(_)) => Step::Offered6 { address },
             (MessageType::Request, Some(_)) => Step::Bound6 { address },

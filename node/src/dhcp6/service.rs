@@ -14,6 +14,7 @@ use super::boot_url::BootServers;
 use super::client::{self, Arrival};
 use super::decide::{Answer, NodeStatus, Silence, decide};
 use super::message::Packet;
+use super::peers::ListeningPeers;
 use super::sockets::{CLIENT_PORT, Datagram, SERVER_PORT, ServerSocket};
 use crate::boot::first_loader::LoaderFiles;
 use crate::spans::{Protocol, Visit};
@@ -69,6 +70,7 @@ pub struct Service {
     cluster: Cluster,
     /// Has the options of the node, and knows its loader directory.
     dhcp: dhcp::Server,
+    pub peers: ListeningPeers,
     declined: RecentAddresses,
     unknown_links: RecentAddresses,
 }
@@ -79,9 +81,15 @@ impl Service {
         Self {
             cluster,
             dhcp,
+            peers: ListeningPeers::default(),
             declined: RecentAddresses::default(),
             unknown_links: RecentAddresses::default(),
         }
+    }
+
+    /// Whether this node has a quorum, keeps up with it, and is not about to stop.
+    pub fn is_healthy(&self) -> bool {
+        self.cluster.has_quorum() && !self.cluster.is_left_behind() && !self.cluster.is_draining()
     }
 
     /// The link addresses that relays have named lately, and that are in no IPv6 subnet.
@@ -139,7 +147,7 @@ impl Service {
                 .any(|peer| peer.id == node && peer.live && !peer.draining)
         };
         let is_draining = cluster.is_draining();
-        let is_healthy = cluster.has_quorum() && !cluster.is_left_behind() && !is_draining;
+        let is_healthy = self.is_healthy();
         let virtual_ips = &options.service_addresses;
         cluster.read(|state: &State| {
             let boot_servers = BootServers {
@@ -160,6 +168,7 @@ impl Service {
                 &NodeStatus {
                     is_healthy,
                     is_draining,
+                    peers_on_link: &|subnet| self.peers.on_link_of(subnet),
                     boot_servers,
                 },
             )

@@ -339,3 +339,19 @@ fn only_the_address_of_its_nic_belongs_to_a_machine() {
         );
     }
 }
+
+#[test]
+fn a_machine_that_is_known_by_ipv4_must_take_its_address_by_dhcpv6() {
+    let mut world = site("- {kind: reservation, address: 10.77.0.50, mac: '52:54:00:00:00:50'}");
+    let is_its = |world: &World, address: &str| {
+        addressee::is_of(
+            &world.state,
+            world.state.machine("web1").unwrap(),
+            ip6(address).into(),
+        )
+    };
+    assert!(!is_its(&world, OWN));
+    Query::new(&world, Request).by_pxe().record(&mut world);
+    assert!(is_its(&world, OWN));
+    assert!(!is_its(&world, "2001:db8:78:0:5054:ff:fe00:50"));
+}

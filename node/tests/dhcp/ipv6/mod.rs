@@ -153,6 +153,12 @@ impl Query {
         let node = NodeStatus {
             is_healthy: world.quorum,
             is_draining: self.is_draining,
+            peers_on_link: &|_| {
+                let members = world.state.members().map(|member| member.id);
+                members
+                    .filter(|id| *id != world.node && Some(*id) != world.dead)
+                    .collect()
+            },
             boot_servers,
         };
         let received = |packet: &Packet| Packet::decode(&packet.encode().unwrap()).unwrap();

@@ -18,7 +18,7 @@ fn reverse(address: &str) -> String {
 }
 
 #[test]
-fn a_machine_has_the_address_of_the_subnet_in_which_it_was_last() {
+fn a_machine_has_the_addresses_of_its_os_and_of_its_last_boot() {
     let mut world = site(ZONE);
     check(&world, &[("web1.lab.example AAAA", NO_DATA)]);
     Query::new(&world, MessageType::Request).record(&mut world);
@@ -33,6 +33,13 @@ fn a_machine_has_the_address_of_the_subnet_in_which_it_was_last() {
     let mut moved = from_far(&world);
     moved.packet.message = Query::new(&world, MessageType::Request).packet.message;
     moved.record(&mut world);
+    // One MAC in two VLANs: both addresses stay, and further requests write nothing.
+    let both = format!("{OWN}, 2001:db8:78:0:5054:ff:fe00:50");
+    check(&world, &[("web1.lab.example AAAA", &both)]);
+    assert_eq!(Query::new(&world, MessageType::Renew).record(&mut world), 0);
+    assert_eq!(moved.record(&mut world), 0);
+
+    moved.by_pxe().record(&mut world);
     check(
         &world,
         &[("web1.lab.example AAAA", "2001:db8:78:0:5054:ff:fe00:50")],

@@ -27,8 +27,8 @@ pub struct Timeline {
     /// The addresses that its NICs last took from another DHCP server. Since schema 7.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub external_leases: Vec<ExternalLease>,
-    /// The address that each of its NICs last took by DHCPv6, the latest first. They say in which subnets the machine is,
-    /// for DNS. Since schema 7.
+    /// The addresses that its NICs have taken by DHCPv6, the one of its last boot first. They say in which subnets the
+    /// machine is. Since schema 7.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub addresses6: Vec<Ipv6Addr>,
 }

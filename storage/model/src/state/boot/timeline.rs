@@ -1,6 +1,5 @@
 //! Writes the timelines of booting machines, and finds boots that make no progress.
 
-use std::net::Ipv6Addr;
 use std::sync::Arc;
 
 use uuid::Uuid;
@@ -12,8 +11,8 @@ use crate::event::{Action, Subject};
 use crate::state::row::{Row, RowKey};
 use crate::state::table::{Context, State};
 use crate::{
-    Alert, AlertKind, BootStep, FACTS_MAX, Fact, LOCAL, Mac, NodeId, Seen, Settings, Step,
-    Timeline, Timestamp, UnderWay,
+    Alert, AlertKind, BootStep, FACTS_MAX, Fact, LOCAL, NodeId, Seen, Settings, Step, Timeline,
+    Timestamp, UnderWay,
 };
 
 /// The first schema whose timelines have the steps of proxy mode, and the reasons for which machines wait.
@@ -189,9 +188,7 @@ impl State {
                 _ => self.under_way(&timeline, before, at, &step, context.at),
             };
         }
-        if let Step::Bound6 { address } | Step::OsBound6 { address } = step {
-            self.remember_address6(&mut timeline, address);
-        }
+        self.note_address6(&mut timeline, &step);
         let last = timeline.facts.last_mut();
         match last.filter(|last| last.node == node && is_same(&last.step, &step)) {
             Some(last) => {
@@ -223,19 +220,6 @@ impl State {
             RowKey::Timeline(machine),
             Some(Row::Timeline(Arc::new(timeline))),
         );
-    }
-
-    /// Puts an address in place of the earlier one of its NIC, and forgets those of NICs that the machine has lost.
-    fn remember_address6(&self, timeline: &mut Timeline, address: Ipv6Addr) {
-        let Some(machine) = self.machine_with_uuid(timeline.machine) else {
-            return;
-        };
-        let nic = Mac::in_address(address);
-        timeline.addresses6.retain(|earlier| {
-            Mac::in_address(*earlier)
-                .is_some_and(|mac| Some(mac) != nic && machine.macs.contains(&mac))
-        });
-        timeline.addresses6.insert(0, address);
     }
 
     /// Whether a step was reported late, so that it says nothing about the present boot: it belongs to an earlier

@@ -5,10 +5,13 @@ use std::net::{IpAddr, Ipv6Addr};
 use ipnet::IpNet;
 
 use crate::state::table::State;
-use crate::{Mac, Machine, Member, Subnet6};
+use crate::{Mac, Machine, Member, Step, Subnet6, Timeline};
 
 /// The first schema that has IPv6 subnets.
 pub const IPV6_SCHEMA: u16 = 7;
+
+/// The most IPv6 addresses that are noted for one machine.
+const ADDRESSES_MAX: usize = 16;
 
 impl State {
     /// The IPv6 subnet that has an address, whatever its mode.
@@ -48,8 +51,8 @@ impl State {
         self.machine_with_mac(self.nic_at6(address)?)
     }
 
-    /// The addresses that the NICs of a machine last took by DHCPv6, the latest first. Before the first of these
-    /// exchanges, it is the one from which the machine was discovered.
+    /// The addresses that the NICs of a machine have taken by DHCPv6, the one of its last boot first. Before the first of
+    /// these exchanges, it is the one from which the machine was discovered.
     pub fn addresses6_of(&self, machine: &Machine) -> Vec<Ipv6Addr> {
         let timeline = self.timeline(machine.uuid);
         let taken = timeline.map_or(&[][..], |timeline| &timeline.addresses6);
@@ -67,6 +70,33 @@ impl State {
             .chain(reported)
             .filter(is_current)
             .collect()
+    }
+
+    /// Whether the timeline of a machine lacks an address that its OS has taken, and has room for it.
+    pub fn is_new_address6(&self, machine: &Machine, address: Ipv6Addr) -> bool {
+        let timeline = self.timeline(machine.uuid);
+        let noted = timeline.map_or(&[][..], |timeline| &timeline.addresses6);
+        !noted.contains(&address) && self.addresses6_of(machine).len() < ADDRESSES_MAX
+    }
+
+    /// Notes the address of a step. Firmware shows where a NIC is plugged in, so its address replaces the others of that NIC.
+    /// An OS only adds addresses, because it may use one MAC in several VLANs.
+    pub(in crate::state) fn note_address6(&self, timeline: &mut Timeline, step: &Step) {
+        let (Step::Bound6 { address } | Step::OsBound6 { address }) = *step else {
+            return;
+        };
+        let (machine, addresses) = (timeline.machine, &mut timeline.addresses6);
+        addresses.retain(|noted| {
+            self.machine_at6(*noted)
+                .is_some_and(|owner| owner.uuid == machine)
+        });
+        if matches!(step, Step::Bound6 { .. }) {
+            addresses.retain(|noted| Mac::in_address(*noted) != Mac::in_address(address));
+            addresses.insert(0, address);
+        } else if !addresses.contains(&address) {
+            addresses.push(address);
+        }
+        addresses.truncate(ADDRESSES_MAX);
     }
 
     /// The node with this address.
