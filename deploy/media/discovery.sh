@@ -13,12 +13,14 @@
 #   muster.nodes=URL,URL  their TLS ports
 #   muster.ca=SHA256      the digest of the cluster's authority
 #   muster.token=TOKEN    the token of the machine, if it is known
+#   muster.ipv6=ADDRESS/LENGTH  its address, if it boots by IPv6 (network-arguments.sh)
 set -euo pipefail
 . "$(dirname "${BASH_SOURCE[0]}")/assemble.sh"
-begin "${1:-$cache/discovery}" "${@:2}" "$(cat "$(dirname "$0")/netboot.sh")"
+begin "${1:-$cache/discovery}" "${@:2}" "$(cat "$(dirname "$0")"/{netboot,network-arguments}.sh)"
 begin_initramfs "linux-image-$debian_arch"
 . "$(dirname "$0")/netboot.sh"
 add_network "${@:2}"
+cp "$(dirname "$0")/network-arguments.sh" "$root/etc/"
 add_disk_drivers ipmi_{si,ssif,devintf} efivarfs vmd
 # The BMC of an arm64 server is usually on an I2C bus.
 [ "$debian_arch" = amd64 ] || add_modules i2c-{designware-platform,thunderx,xlp9xx}
@@ -27,6 +29,7 @@ cat >"$root/init" <<'INIT'
 #!/bin/busybox sh
 . /etc/start.sh
 . /etc/fetch.sh
+. /etc/network-arguments.sh
 image=$(argument muster.image)
 bases=$(argument muster.urls | tr , ' ')
 
@@ -36,9 +39,9 @@ again() {
     reboot -f
 }
 
-network_up || again "the network does not work"
+connect_boot_nic || again "the network does not work"
 # The machine may wait for longer than its lease lasts. The subshell keeps `fetch` from waiting for this.
-(udhcpc -i "$card" -s /etc/udhcpc -f >/dev/null 2>&1 &)
+[ -n "$ipv6" ] || (udhcpc -i "$card" -s /etc/udhcpc -f >/dev/null 2>&1 &)
 own=$card
 
 # All cards listen for their switches, but only one answers for the address.

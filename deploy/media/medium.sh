@@ -129,5 +129,7 @@ else
 fi
 # Older media lack this line, and ignore the arguments in network-arguments.sh.
 [ "$recipe" = discovery ] || echo "network: dracut" >>"$out/about.txt"
+# Older media lack this one, and work only with IPv4.
+echo "ipv6: yes" >>"$out/about.txt"
 [ "$recipe" != disk ] || build installer '' "${firmware[@]}"
 add_signed_loaders

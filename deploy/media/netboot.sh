@@ -76,18 +76,21 @@ PIECE=4194304
 PIECE_SECS=20
 cr=$(printf '\r')
 
-# piece HOST PORT: fetches a piece of the image, from $offset on, into /tmp/piece. /tmp/total then has the
+# piece HOST:PORT: fetches a piece of the image, from $offset on, into /tmp/piece. /tmp/total then has the
 # length of the image, and /tmp/digest its SHA-256.
 piece() {
+    host=${1%:*}
+    host=${host#[}
+    host=${host%]}
     : >/tmp/piece
     # The pipe is open for reading and writing, so that nc never sees its end. Otherwise nc would close its side of the
     # connection after the request, and the server would think that the client is gone.
     rm -f /tmp/request
     mkfifo /tmp/request
     exec 3<>/tmp/request
-    printf 'GET %s HTTP/1.1\r\nHost: %s:%s\r\nRange: bytes=%s-%s\r\nConnection: close\r\n\r\n' \
-        "$folder$image" "$1" "$2" "$offset" $((offset + PIECE - 1)) >&3
-    timeout $PIECE_SECS nc -w 5 "$1" "$2" <&3 | {
+    printf 'GET %s HTTP/1.1\r\nHost: %s\r\nRange: bytes=%s-%s\r\nConnection: close\r\n\r\n' \
+        "$folder$image" "$1" "$offset" $((offset + PIECE - 1)) >&3
+    timeout $PIECE_SECS nc -w 5 "$host" "${1##*:}" <&3 | {
         read -r _ status _
         while read -r name value && [ "$name" != "$cr" ]; do
             value=${value%"$cr"}
@@ -101,7 +104,7 @@ piece() {
             echo "$digest" >/tmp/digest
             cat >/tmp/piece
         elif [ -n "$status" ]; then
-            echo "MUSTER-REFUSED $1 answered with HTTP status $status" >&2
+            echo "MUSTER-REFUSED $host answered with HTTP status $status" >&2
         fi
     }
 }
@@ -115,9 +118,7 @@ pieces() {
         [ $failures -lt 120 ] || { echo "MUSTER-RETRY no node could send $image" >&2; return 1; }
         place=${1#http://}
         place=${place%%/*}
-        host=${place%:*}
-        host=${host#[}
-        piece "${host%]}" "${place##*:}"
+        piece "$place"
         came=$(stat -c %s /tmp/piece)
         cat /tmp/piece && cat /tmp/piece >&4 || return 1
         if [ "$came" -gt 0 ]; then
