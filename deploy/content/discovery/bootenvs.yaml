@@ -10,6 +10,9 @@ kernel_args: >-
   muster.nodes={{ [it.https_url for it in nodes] | join(sep=",") }}
   muster.ca={{ ca_sha256 }}
   {% if machine is defined and machine.token is defined %}muster.token={{ machine.token }} {% endif -%}
+  {% if ipv6 and not medium.facts.ipv6 -%}
+  {{ throw(message="this discovery system was built by Muster 0.5.0 or earlier and has only IPv4; run `muster media add discovery` again") }}
+  {%- endif %}{% include "common/ipv6-args" -%}
   BOOTIF=01-00-00-00-00-00-00 scsi_mod.scan=sync
   {% if machine is not defined and medium.arch == "arm64" and params.console and params.console is starting_with(pat="ttyS") -%}
   {{ params["kernel-args"] | default(value="") }}

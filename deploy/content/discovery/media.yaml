@@ -3,4 +3,7 @@ forms:
   - has: {muster-agent: [], about.txt: []}
     boot: {kernel: '${kernel}', initrds: [initrd.img], shim: shim.efi, grub: grub.efi}
     version: [{file: about.txt, find: '(?m)^version: (.+)$'}]
+    facts:
+      # Older media lack this, and work only with IPv4.
+      ipv6: {file: about.txt, find: '(?m)^ipv6: (yes)$'}
 fetch: {build: discovery}

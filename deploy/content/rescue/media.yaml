@@ -6,4 +6,6 @@ forms:
     facts:
       # Older media lack this, and cannot use a bond or a VLAN.
       network: {file: about.txt, find: '(?m)^network: ([a-z]+)$'}
+      # Older media lack this, and work only with IPv4.
+      ipv6: {file: about.txt, find: '(?m)^ipv6: (yes)$'}
 fetch: {build: live}

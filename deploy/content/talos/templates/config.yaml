@@ -9,6 +9,7 @@
 {%- set main = [document for document in documents if document.machine] | first -%}
 {%- set others = [document for document in documents if not document.machine] -%}
 {%- set kinds = [document.kind for document in others] -%}
+{%- set link_kinds = ["LinkConfig", "BondConfig", "BridgeConfig", "VLANConfig", "DHCPv4Config", "DHCPv6Config"] -%}
 {%- set network = main.machine.network or {} -%}
 
 {#- `talosctl gen config` names /dev/sda by default, so the disk of the config never counts. -#}
@@ -47,5 +48,12 @@ ntp: {servers: {{ params["ntp-servers"] | json }}}
 {{ document | json }}
 {%- endfor %}
 # The network is from the template {{ params["network-hook"] | json }}.
-{%- elif params.network %}{% include "talos/network" %}{% endif %}
+{%- elif params.network %}{% include "talos/network" %}
+{%- elif ipv6 and not network.interfaces and not [kind for kind in kinds if kind in link_kinds] %}
+{#- By default, Talos uses only DHCPv4. #}
+{%- set it = {"match": {"macaddress": ipv6.mac}, "dhcp6": true} %}
+{%- set kind = "LinkConfig" %}
+{%- set name = '"nic-boot"' %}
+{%- include "talos/link" %}
+{%- endif %}
 {% endif -%}

@@ -1,12 +1,14 @@
 set -e
 . /run/muster/report.sh
 {#- The key `network` would change the network of the installer too, which might then reach no node. #}
-{%- if params.network or params["network-hook"] %}
+{%- if params.network or params["network-hook"] or ipv6 %}
 cd /target/etc
 rm -f netplan/*.yaml cloud/cloud.cfg.d/90-installer-network.cfg
 echo 'network: {config: disabled}' >cloud/cloud.cfg.d/99-muster-network.cfg
 {%- if params["network-hook"] %}
 {% set text = render(template=params["network-hook"]) %}{% include "common/print" %} >netplan/50-muster.yaml
+{%- elif not params.network %}
+echo 'network: {version: 2, ethernets: {boot: {match: {macaddress: "{{ ipv6.mac | default(value=machine.mac) }}"}, dhcp6: true}{{ "}}" }}' >netplan/50-muster.yaml
 {%- else %}
 cat >netplan/50-muster.yaml <<'END'
 {%- set netplan %}{% include "common/netplan" %}{% endset %}
