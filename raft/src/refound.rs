@@ -64,6 +64,7 @@ impl NewMember {
             key_hash: Sha256([0; 32]),
             identifiers: Vec::new(),
             macs: Vec::new(),
+            addresses6: Vec::new(),
         })
     }
 
