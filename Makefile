@@ -276,7 +276,7 @@ lint-console: console
 lint-shell:
 	@deploy/build/setup.sh gate
 	shellcheck --severity warning --shell bash --external-sources --source-path SCRIPTDIR \
-		deploy/build/agent-arm64.sh $(addprefix deploy/media/,installer-checks.sh network-arguments.sh virtual-media.sh) \
+		deploy/build/agent-arm64.sh $(addprefix deploy/media/,installer-checks.sh network-arguments.sh target.sh virtual-media.sh) \
 		$(addprefix $(scripts)/,kubernetes-debian-13.sh kubernetes-keystone.sh talosctl.sh) \
 		$(patsubst %,deploy/content/%/tests/*.sh,ignition proxmox-ve talos) \
 		chaos-tests/fixtures/kubernetes/*.sh chaos-tests/tests/stories/emulated/images/*.sh

@@ -8,7 +8,23 @@ apt_of() {
     archive=$(env -u APT_CONFIG apt-get indextargets --format '$(REPO_URI)' 'Created-By: Packages' 'Origin: Debian' \
         'Label: Debian' 'Component: main' | head -n 1)
     [ -n "$archive" ] || { echo "$0: apt knows no archive of Debian: add one and run apt-get update" >&2; exit 1; }
-    private_apt "$work/apt" "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] $archive $1 main"
+    rm -rf "$work/apt"
+    mkdir -p "$work"/apt/{lists,cache}/partial
+    : >"$work/apt/status"
+    echo "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] $archive $1 main" >"$work/apt/sources.list"
+    cat >"$work/apt/apt.conf" <<CONF
+Dir::Etc::SourceList "$work/apt/sources.list";
+Dir::Etc::SourceParts "-";
+Dir::State "$work/apt";
+Dir::State::Status "$work/apt/status";
+Dir::Cache "$work/apt/cache";
+Acquire::Languages "none";
+Acquire::Retries "3";
+APT::Install-Recommends "false";
+APT::Sandbox::User "root";
+CONF
+    export APT_CONFIG=$work/apt/apt.conf
+    apt-get update -qq
 }
 
 # unpack_root DIR PACKAGE…: unpacks packages and their dependencies into a root in which they can run. It sets up only

@@ -7,14 +7,6 @@ cache=${XDG_CACHE_HOME:-$HOME/.cache}/muster
 # The tools that make file systems are in /usr/sbin and /sbin, which not every user has in PATH.
 PATH=$PATH:/usr/sbin:/sbin
 
-# The architecture of the machines: $MUSTER_ARCH, x86_64 by default. The host is x86_64 and runs no program of arm64.
-# Kernels for arm64 are named `Image`, so that older content packs do not take such a medium for one of x86_64.
-case ${MUSTER_ARCH:-x86_64} in
-    x86_64) debian_arch=amd64 cpu=x86_64 efi_arch=x64 kernel_name=vmlinuz ;;
-    arm64) debian_arch=arm64 cpu=aarch64 efi_arch=aa64 kernel_name=Image ;;
-    *) echo "$(basename "$0"): MUSTER_ARCH must be x86_64 or arm64" >&2; exit 2 ;;
-esac
-
 # The tools that image.sh needs.
 image_tools=(mke2fs:e2fsprogs mkfs.fat:dosfstools mcopy:mtools grub-mkimage:grub-common
     /usr/lib/grub/i386-pc:grub-pc-bin /usr/lib/grub/x86_64-efi:grub-efi-amd64-bin)
@@ -37,7 +29,7 @@ begin() {
     here=$(dirname "${BASH_SOURCE[0]}") name=$(basename "$0")
     dir=$1
     shift
-    stamp=$({ cat "$here"/{assemble.sh,image.sh} "$0"; echo "$debian_arch $*"; } | sha256sum)
+    stamp=$({ cat "$here"/{assemble.sh,image.sh} "$0"; echo "$*"; } | sha256sum)
     mkdir -p "$dir"
     dir=$(cd "$dir" && pwd)
     exec 9>"$dir/.lock"
@@ -58,47 +50,13 @@ finish() {
 }
 
 # begin_initramfs KERNEL: makes `root` with busybox and /etc/start.sh. The caller adds drivers and an init. KERNEL is
-# a Debian package: linux-image-ARCH, or linux-image-cloud-ARCH, which has only drivers for virtual machines.
+# a Debian package: linux-image-amd64, or linux-image-cloud-amd64, which has only drivers for virtual machines.
 begin_initramfs() {
     root=$work/root
-    use_target_packages
     unpack_kernel "$1"
     mkdir -p "$root"/{bin,dev,proc,sys,etc,tmp}
     install -m 755 "$busybox" "$root/bin/busybox"
     write_start
-}
-
-# private_apt DIR [SOURCE…]: from now on apt sees only packages for $debian_arch, and none as installed. They come from
-# these lines of a sources.list, or else from the sources of the host. Its lists and packages are in DIR.
-private_apt() {
-    local state=$1
-    shift
-    rm -rf "$state"
-    mkdir -p "$state"/{lists,cache/archives}/partial
-    : >"$state/status"
-    cat >"$state/apt.conf" <<CONF
-APT::Architecture "$debian_arch";
-APT::Architectures { "$debian_arch"; };
-Dir::State "$state";
-Dir::State::Status "$state/status";
-Dir::Cache "$state/cache";
-Acquire::Languages "none";
-Acquire::Retries "3";
-APT::Install-Recommends "false";
-APT::Sandbox::User "root";
-CONF
-    if [ $# -gt 0 ]; then
-        printf '%s\n' "$@" >"$state/sources.list"
-        printf 'Dir::Etc::SourceList "%s";\nDir::Etc::SourceParts "-";\n' "$state/sources.list" >>"$state/apt.conf"
-    fi
-    export APT_CONFIG=$state/apt.conf
-    apt-get update -qq
-}
-
-# use_target_packages: from now on `unpack` gets packages for the machines. The apt of the host is not changed.
-use_target_packages() {
-    # A source of a third party may have nothing for arm64. If a package is missing, its download says so.
-    [ "$debian_arch" = amd64 ] || private_apt "$work/apt" || true
 }
 
 # unpack DIR PACKAGE…: downloads packages and unpacks their files into DIR.
@@ -115,11 +73,8 @@ unpack() {
 }
 
 # unpack_kernel PACKAGE: downloads a kernel and busybox once, and sets `version`, `busybox`, `kernel` and `modules`.
-# `host_busybox` is one that runs on this host.
 unpack_kernel() {
     local packages=$cache/$1 unpacked=$cache/$1/unpacked
-    host_busybox=$unpacked/bin/busybox
-    [ "$debian_arch" = amd64 ] || host_busybox=$unpacked/host/busybox
     mkdir -p "$packages"
     exec 8>"$packages/.lock"
     flock 8
@@ -136,12 +91,8 @@ unpack_kernel() {
         unpack "$unpacked" "$found" busybox-static
         # Releases after Debian 12 have everything in /usr, and compressed modules.
         [ -e "$unpacked/bin" ] || ln -s usr/bin usr/lib "$unpacked"
-        if [ "$debian_arch" != amd64 ]; then
-            APT_CONFIG='' unpack "$work/host" busybox-static
-            install -D "$(find "$work/host" -path '*/bin/busybox')" "$host_busybox"
-        fi
-        find "$unpacked/lib/modules" -name '*.ko.xz' -exec "$host_busybox" unxz {} +
-        "$host_busybox" depmod -b "$unpacked" "${found#linux-image-}"
+        find "$unpacked/lib/modules" -name '*.ko.xz' -exec "$unpacked/bin/busybox" unxz {} +
+        "$unpacked/bin/busybox" depmod -b "$unpacked" "${found#linux-image-}"
         echo "${found#linux-image-}" >"$packages/.version"
     fi
     version=$(cat "$packages/.version")
@@ -162,12 +113,12 @@ add_modules() {
     done | tr ' ' '\n' | sort -u | (cd "$modules" && xargs cp -t "$to/kernel")
     : >"$to/modules.order"
     cp "$modules/modules.builtin" "$to/"
-    "$host_busybox" depmod -b "$root" "$version"
+    "$busybox" depmod -b "$root" "$version"
 }
 
 # pack FILE: packs `root` as an initramfs.
 pack() {
-    (cd "$root" && find . | sort | "$host_busybox" cpio -o -H newc 2>/dev/null | gzip -9n) >"$work/$1"
+    (cd "$root" && find . | sort | "$busybox" cpio -o -H newc 2>/dev/null | gzip -9n) >"$work/$1"
 }
 
 # Writes /etc/start.sh, which each init sources first, and the script for udhcpc.

@@ -1,4 +1,4 @@
-# Makes the Debian 12 that debian.sh and rescue.sh start from. This file is sourced after `begin` of assemble.sh.
+# Makes the Debian 12 that debian.sh and rescue.sh start from. This file is sourced after target.sh and `begin`.
 #
 # The packages come from $MIRROR, else from the archive of this host's apt, else from debootstrap's default.
 

@@ -13,6 +13,7 @@
 # no other disk of the machine may have a file system with this label.
 set -euo pipefail
 . "$(dirname "${BASH_SOURCE[0]}")/assemble.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/target.sh"
 
 [ "$debian_arch" = amd64 ] || { echo "debian: this image is only for x86_64; unset MUSTER_ARCH" >&2; exit 2; }
 need debootstrap:debootstrap "${image_tools[@]}"

@@ -16,8 +16,9 @@
 #   muster.ipv6=ADDRESS/LENGTH  its address, if it boots by IPv6 (network-arguments.sh)
 set -euo pipefail
 . "$(dirname "${BASH_SOURCE[0]}")/assemble.sh"
-begin "${1:-$cache/discovery}" "${@:2}" "$(cat "$(dirname "$0")"/{netboot,network-arguments}.sh)"
-begin_initramfs "linux-image-$debian_arch"
+. "$(dirname "${BASH_SOURCE[0]}")/target.sh"
+begin "${1:-$cache/discovery}" "$debian_arch" "${@:2}" "$(cat "$(dirname "$0")"/{target,netboot,network-arguments}.sh)"
+begin_target_initramfs "linux-image-$debian_arch"
 . "$(dirname "$0")/netboot.sh"
 add_network "${@:2}"
 cp "$(dirname "$0")/network-arguments.sh" "$root/etc/"

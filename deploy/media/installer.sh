@@ -30,11 +30,13 @@
 # the reason and the machine restarts. An error that would happen again is also reported to the cluster.
 set -euo pipefail
 . "$(dirname "${BASH_SOURCE[0]}")/assemble.sh"
+. "$(dirname "${BASH_SOURCE[0]}")/target.sh"
 
 package=linux-image-$debian_arch
 [ "${1:-}" != --virtual ] || { package=linux-image-cloud-$debian_arch; shift; }
-begin "${1:-$cache/installer}" $package "${@:2}" "$(cat "$(dirname "$0")"/{netboot,network-arguments,installer-checks}.sh)"
-begin_initramfs $package
+begin "${1:-$cache/installer}" $package "${@:2}" \
+    "$(cat "$(dirname "$0")"/{target,netboot,network-arguments,installer-checks}.sh)"
+begin_target_initramfs $package
 . "$(dirname "$0")/netboot.sh"
 
 add_network "${@:2}"

@@ -9,6 +9,7 @@
 set -euo pipefail
 here=$(dirname "${BASH_SOURCE[0]}")
 . "$here/assemble.sh"
+. "$here/target.sh"
 # The files of the systems get their modes from this.
 umask 022
 
@@ -108,7 +109,7 @@ built=$cache/built make_agent='make agent'
 mkdir -p "$built"
 exec 7>"$built/.lock"
 flock --nonblock 7 || { echo "waiting for another build on this host"; flock 7; }
-[ -z "$rebuild" ] || rm -f "$cache/linux-image-$debian_arch/.version"
+[ -z "$rebuild" ] || [ "$debian_arch" != amd64 ] || rm -f "$cache/linux-image-amd64/.version"
 
 if [ "$recipe" = live ]; then
     build rescue '' "$@"

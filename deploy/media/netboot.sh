@@ -1,5 +1,6 @@
 # What the initrds of installer.sh, rescue.sh and discovery.sh share: they fetch a file from whichever node lives. This
 # file is sourced after begin_initramfs of assemble.sh.
+. "$(dirname "${BASH_SOURCE[0]}")/target.sh"
 
 # drivers FOLDERS: prints the drivers in the folders that match this pattern. It leaves out those for CDs, and those
 # for Fibre Channel and iSCSI, because other machines may use those disks.
@@ -32,7 +33,7 @@ add_unpacked_libraries() {
     local name library
     for name in $(LC_ALL=C readelf --dynamic "$@" | sed -n 's/.*(NEEDED).*\[\(.*\)\]/\1/p'); do
         [ ! -e "$root/lib/$name" ] || continue
-        library=$(find "$work/tools" -path "*/$cpu-linux-gnu/$name" -print -quit)
+        library=$(find "$work/tools" -path "*/aarch64-linux-gnu/$name" -print -quit)
         [ -n "$library" ] || { echo "$0: no unpacked package has the library $name" >&2; exit 1; }
         install -D "$library" "$root/lib/$name"
         add_unpacked_libraries "$library"

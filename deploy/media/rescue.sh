@@ -17,6 +17,7 @@
 set -euo pipefail
 here=$(dirname "${BASH_SOURCE[0]}")
 . "$here/assemble.sh"
+. "$here/target.sh"
 
 need mksquashfs:squashfs-tools
 if [ "$debian_arch" = amd64 ]; then need debootstrap:debootstrap; else need depmod:kmod readelf:binutils; fi
@@ -28,12 +29,13 @@ packages=(
     procps lsof less nano vim-tiny tmux zstd xz-utils
     "${@:2}"
 )
-begin "${1:-$cache/rescue}" "${packages[@]}" "${MIRROR:-}" "$(cat "$here"/{bootstrap,netboot,network-arguments}.sh)"
+begin "${1:-$cache/rescue}" "$debian_arch" "${packages[@]}" "${MIRROR:-}" \
+    "$(cat "$here"/{target,bootstrap,netboot,network-arguments}.sh)"
 . "$here/bootstrap.sh"
 system=$work/system
 bootstrap "$system" "${packages[@]}"
 
-begin_initramfs "linux-image-$debian_arch"
+begin_target_initramfs "linux-image-$debian_arch"
 . "$here/netboot.sh"
 add_network
 add_modules loop squashfs overlay bonding 8021q
@@ -97,7 +99,7 @@ done
 echo 'This system runs in memory and has changed no disk. Begin with: lsblk -f; mdadm -As; vgchange -ay' >"$system/etc/motd"
 
 # busybox is the init, so the services of the packages never start.
-install "$busybox" "$system/bin/busybox"
+install "$root/bin/busybox" "$system/bin/busybox"
 for name in init reboot poweroff; do ln -sf /bin/busybox "$system/sbin/$name"; done
 cat >"$system/etc/inittab" <<'INITTAB'
 ::sysinit:/etc/rescue/start
