@@ -5,6 +5,9 @@
 //! over the threads. The node follows addresses that come and go, such as floating ones. Service addresses have
 //! another server, [`shared`].
 
+mod block_limit;
+mod file;
+mod packet;
 mod shared;
 mod transfer;
 mod worker;
@@ -16,6 +19,7 @@ use std::net::{IpAddr, SocketAddr};
 use std::path::PathBuf;
 use std::time::Duration;
 
+use async_io::Async;
 use async_tftp::server::TftpServerBuilder;
 use muster_raft::Cluster;
 use muster_storage::State;
@@ -26,6 +30,7 @@ use tokio_util::task::AbortOnDropHandle;
 
 use crate::boot::{self, Tree};
 use crate::service_address::{Service, ServiceAddresses};
+use block_limit::BlockLimit;
 use transfer::{Active, Handler};
 use worker::Worker;
 
@@ -66,7 +71,7 @@ pub enum Error {
     Thread(#[source] io::Error),
 }
 
-/// How often the addresses of this node are read again.
+/// How often the addresses of this node and the setting `tftp_mtu` are read again.
 const ADDRESSES_EVERY: Duration = Duration::from_secs(2);
 
 /// How often the service addresses are read. A server must listen on a new one before a node takes it.
@@ -81,10 +86,6 @@ const RETRY: Duration = Duration::from_secs(1);
 /// size, it leaves a transfer that it never acknowledges, and after a reset it may use the same
 /// port again.
 const RETRIES_MAX: u32 = 10;
-
-/// Longest blocks that fit one Ethernet frame: some firmware cannot reassemble fragments.
-const BLOCK_MAX_V4: u16 = 1468;
-const BLOCK_MAX_V6: u16 = 1448;
 
 /// Most blocks in flight to one client.
 const WINDOW_MAX: u16 = 64;
@@ -102,6 +103,7 @@ pub async fn serve(
     let mut servers = Servers {
         port: options.tftp_port,
         active: Active::reporting_to(cluster.transfers().clone()),
+        block_limit: BlockLimit::new(&cluster),
         tree: Tree::new(cluster, &options.loader_dir, options.recorder).sharing(&options.isos),
         workers: Worker::start_all().map_err(Error::Thread)?,
         running: BTreeMap::new(),
@@ -118,6 +120,7 @@ pub async fn serve(
     })?;
     tracing::info!(%address, port = options.tftp_port, "serving TFTP");
     loop {
+        servers.block_limit.refresh(servers.tree.cluster());
         servers.follow_addresses(address).await;
         let next = Instant::now() + ADDRESSES_EVERY;
         let wait = async {
@@ -144,6 +147,7 @@ struct Servers {
     port: u16,
     tree: Tree,
     active: Active,
+    block_limit: BlockLimit,
     workers: Vec<Worker>,
     running: Running,
     /// Addresses on which the node could not listen. The log has each only once.
@@ -210,31 +214,27 @@ impl Servers {
     }
 
     async fn start(&mut self, address: IpAddr) -> io::Result<()> {
-        if let (IpAddr::V4(v4), true) = (address, self.shared.contains(&address)) {
-            let server = shared::Server::bind(v4, self.port, &self.tree, &self.active)?;
+        let local = SocketAddr::new(address, self.port);
+        if self.shared.contains(&address) {
+            let server = shared::Server::bind(local, &self.tree, &self.active, &self.block_limit)?;
             let task = tokio::spawn(server.serve(self.service_addresses.clone()));
             self.running
                 .insert(address, vec![AbortOnDropHandle::new(task)]);
             return Ok(());
         }
-        let block_max = if address.is_ipv4() {
-            BLOCK_MAX_V4
-        } else {
-            BLOCK_MAX_V6
-        };
-        let sockets = listen(SocketAddr::new(address, self.port), self.workers.len())?;
+        let sockets = listen(local, self.workers.len())?;
         let mut servers = Vec::new();
         for (worker, socket) in self.workers.iter().zip(sockets) {
+            let block_limit = self.block_limit.clone();
+            let rewrite = move |packet: &[u8], client| {
+                transfer::rewrite_request(packet, address, client, &block_limit)
+            };
             let handler = Handler::new(self.tree.clone(), self.active.clone());
             let builder = TftpServerBuilder::with_handler(handler)
                 .timeout(RETRY)
-                .ignore_client_timeout()
                 .max_send_retries(RETRIES_MAX)
-                .block_size_limit(block_max)
-                .window_size_limit(WINDOW_MAX);
-            let builder = worker.within(|| builder.std_socket(socket));
-            let server = builder.map_err(io::Error::other)?.build().await;
-            let server = server.map_err(io::Error::other)?;
+                .socket(worker.within(|| Async::listening(socket, rewrite))?);
+            let server = builder.build().await.map_err(io::Error::other)?;
             servers.push(worker.spawn(async move {
                 if let Err(error) = server.serve().await {
                     tracing::warn!(%address, %error, "TFTP failed on this address; starting it again");

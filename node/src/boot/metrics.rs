@@ -37,8 +37,8 @@ pub fn describe() {
     describe_gauge!(CONNECTIONS, "Open HTTP boot connections");
     describe_counter!(
         TFTP_TRANSFERS,
-        "TFTP requests by result: read (sent completely), cut, not_found, denied (a write), busy (too many \
-         transfers), failed; packets that are not requests are neither answered nor counted"
+        "TFTP requests by result: read (sent completely), cut, not_found, denied (a write, or a wrong mode), busy \
+         (too many transfers), failed; packets that are not requests are neither answered nor counted"
     );
     describe_gauge!(TFTP_ACTIVE, "Running TFTP transfers");
     describe_counter!(

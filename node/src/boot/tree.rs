@@ -46,7 +46,7 @@ pub struct Requester {
     /// Source address of the request.
     pub address: IpAddr,
     /// The service address that it has asked by TFTP.
-    pub service_address: Option<std::net::Ipv4Addr>,
+    pub service_address: Option<IpAddr>,
     /// Whether it is the HTTP Boot client of UEFI firmware.
     pub uefi_http: bool,
     /// The request.

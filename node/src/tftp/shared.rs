@@ -1,12 +1,11 @@
 //! TFTP on a service address. All packets use port 69, and nodes tell each other how far each transfer is. So the next
 //! holder of the address can go on with it (ADR 29).
 
-mod packet;
 mod session;
 
 use std::collections::HashMap;
 use std::io;
-use std::net::{Ipv4Addr, SocketAddr};
+use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -16,12 +15,13 @@ use tokio::sync::mpsc;
 use tokio::time::{Instant, interval};
 use tokio_util::task::AbortOnDropHandle;
 
+use super::block_limit::BlockLimit;
+use super::packet::{self, Packet, Request};
 use super::socket_for;
 use super::transfer::{ACTIVE_MAX, Active};
 use crate::boot::{Tree, metrics};
 use crate::gossip::Gossip as _;
 use crate::service_address::ServiceAddresses;
-use packet::{Packet, Request};
 use session::{Progress, Session, Start};
 
 /// How often the server looks whether this node has taken or lost the address.
@@ -50,26 +50,37 @@ struct Heard {
 
 /// The server of one service address. It runs on every node, whether or not that holds the address.
 pub(super) struct Server {
-    address: Ipv4Addr,
+    address: IpAddr,
     socket: Arc<UdpSocket>,
     tree: Tree,
     active: Active,
+    block_limit: BlockLimit,
     running: HashMap<SocketAddr, Running>,
     /// The transfers of other nodes.
     heard: HashMap<SocketAddr, Heard>,
 }
 
 impl Server {
-    pub fn bind(address: Ipv4Addr, port: u16, tree: &Tree, active: &Active) -> io::Result<Self> {
-        let socket = socket_for((address, port).into())?;
-        socket.set_freebind_v4(true)?;
+    pub fn bind(
+        local: SocketAddr,
+        tree: &Tree,
+        active: &Active,
+        block_limit: &BlockLimit,
+    ) -> io::Result<Self> {
+        let socket = socket_for(local)?;
+        if local.is_ipv4() {
+            socket.set_freebind_v4(true)?;
+        } else {
+            socket.set_freebind_v6(true)?;
+        }
         socket.set_nonblocking(true)?;
-        socket.bind(&SocketAddr::from((address, port)).into())?;
+        socket.bind(&local.into())?;
         Ok(Self {
-            address,
+            address: local.ip(),
             socket: Arc::new(UdpSocket::from_std(socket.into())?),
             tree: tree.clone(),
             active: active.clone(),
+            block_limit: block_limit.clone(),
             running: HashMap::new(),
             heard: HashMap::new(),
         })
@@ -89,7 +100,7 @@ impl Server {
                 }
                 Ok((node, bytes)) = gossips.recv() => self.hear(node, &bytes),
                 _ = looks.tick() => {
-                    let holds = addresses.is_held_by(cluster.node_id(), self.address.into());
+                    let holds = addresses.is_held_by(cluster.node_id(), self.address);
                     if holds && !self.heard.is_empty() {
                         self.take_over(!held);
                     }
@@ -134,7 +145,8 @@ impl Server {
 
     fn take(&mut self, client: SocketAddr, packet: Packet) {
         match packet {
-            Packet::Read(request) => {
+            Packet::Read(mut request) => {
+                self.block_limit.apply(&mut request, self.address, client);
                 let known = self.running.get(&client).filter(|it| !it.acks.is_closed());
                 if known.is_none_or(|it| it.request.as_ref() != Some(&request)) {
                     self.heard.remove(&client);

@@ -1,4 +1,4 @@
-//! Opens the file that a request names, and reads it block by block.
+//! Opens the file that a request names, and reads it block by block for async-tftp.
 
 use std::collections::HashMap;
 use std::future::Future;
@@ -17,13 +17,16 @@ use muster_raft::Transfers;
 use parking_lot::{Mutex, MutexGuard};
 use tokio::runtime::Handle;
 use tokio::sync::oneshot;
-use tokio::task::JoinHandle;
+use tokio::task::{JoinError, JoinHandle};
 use tokio::time::timeout;
 use tokio_util::compat::{Compat, TokioAsyncReadCompatExt as _};
 
+use super::block_limit::BlockLimit;
+use super::file::{self, Refusal, target};
+use super::packet::{Mode, Packet};
 use crate::boot::recorder::OnceSent;
 use crate::boot::script::Language;
-use crate::boot::{Content, Problem, Reader, Requester, Target, Tree, metrics, without_token};
+use crate::boot::{Reader, Requester, Target, Tree, metrics};
 use crate::spans::{Protocol, Visit};
 
 /// Most concurrent transfers. Each has a socket and a buffer.
@@ -38,6 +41,32 @@ const OPEN_WAIT: Duration = Duration::from_millis(30);
 /// The same while the size of the file is not known: as long as the node waits for a quorum.
 /// Firmware and GRUB take a file of unknown size for a missing one.
 const SIZE_WAIT: Duration = Duration::from_millis(250);
+
+/// The request that async-tftp gets in place of a client's. It would drop the odd requests of old ROMs, and knows only
+/// one block limit for all clients. It does not tell its handler the mode, so that goes before the path.
+pub(super) fn rewrite_request(
+    packet: &[u8],
+    server: IpAddr,
+    client: SocketAddr,
+    block_limit: &BlockLimit,
+) -> Option<Vec<u8>> {
+    match Packet::parse(packet)? {
+        Packet::Read(mut request) => {
+            block_limit.apply(&mut request, server, client);
+            let (mode, path, options) = (request.mode.name(), &request.path, request.options(0));
+            Some(format!("\0\x01{mode}:{path}\0octet\0{options}").into_bytes())
+        }
+        Packet::Write => Some(b"\0\x02any\0octet\0".to_vec()),
+        Packet::Ack(_) | Packet::Error => None,
+    }
+}
+
+/// Undoes what [`rewrite_request`] has done to the path.
+fn mode_and_path(rewritten: &Path) -> (Mode, String) {
+    let rewritten = rewritten.to_string_lossy();
+    let (mode, path) = rewritten.split_once(':').unwrap_or_default();
+    (Mode::named(mode), path.to_owned())
+}
 
 /// Opens requested files.
 pub(super) struct Handler {
@@ -75,7 +104,7 @@ impl async_tftp::server::Handler for Handler {
                 "too many transfers, try again".to_owned(),
             ));
         };
-        let path = path.to_string_lossy().into_owned();
+        let (mode, path) = mode_and_path(path);
         let client = Requester {
             service_address: None,
             address,
@@ -83,24 +112,9 @@ impl async_tftp::server::Handler for Handler {
             visit: Visit::now(Protocol::Tftp),
         };
         let wait = size_wait(&path);
-        let (found, length) = oneshot::channel();
-        let opening = open(self.tree.clone(), client, path, found);
-        let mut opening = self.opener.spawn(opening);
-        let opened = timeout(OPEN_WAIT, &mut opening).await;
-        let (state, length, fact) = match opened {
-            Ok(opened) => {
-                let (reader, length, fact) = settle(opened).map_err(|error| refusal(&error))?;
-                (State::Reading(reader), Some(length), fact)
-            }
-            Err(_) => {
-                let length = timeout(wait, length).await;
-                (
-                    State::Opening(opening),
-                    length.ok().and_then(Result::ok),
-                    None,
-                )
-            }
-        };
+        let (size_sender, size) = oneshot::channel();
+        let opening = open(self.tree.clone(), client, path, mode, size_sender);
+        let (state, length, fact) = wait_until_open(self.opener.spawn(opening), size, wait).await?;
         let transfer = Transfer {
             opener: self.opener.clone(),
             state,
@@ -127,13 +141,6 @@ impl async_tftp::server::Handler for Handler {
 /// The reader, the length, and the fact to record when all is read.
 type Opened = (Compat<Reader>, u64, Option<OnceSent>);
 
-fn target(path: &str) -> Option<Target> {
-    match path.split_once('?') {
-        Some((path, query)) => Target::parse(path, Some(query)),
-        None => Target::parse(path, None),
-    }
-}
-
 /// How much longer to wait for the size of a file. iPXE and pxelinux do not need the size of their
 /// scripts, and without a quorum many of them ask at a time.
 fn size_wait(path: &str) -> Duration {
@@ -149,61 +156,53 @@ async fn open(
     tree: Tree,
     client: Requester,
     path: String,
+    mode: Mode,
     size: oneshot::Sender<u64>,
-) -> Result<Opened, Problem> {
-    let content = find(&tree, client, &path).await?;
+) -> Result<Opened, Refusal> {
+    let content = file::find(&tree, client, &path, mode).await?;
     let (length, fact) = (content.length, content.fact.clone());
-    // The receiver is gone if the file was opened in time.
+    // The receiver is gone if the client gets its answer without the size.
     let _ = size.send(length);
     let reader = content.reader_from(tree.cluster(), 0).await;
-    let reader = reader.inspect_err(|problem| note_failure(client, &path, problem))?;
+    let reader = reader.map_err(Refusal::Tree);
+    let reader = reader.inspect_err(|refusal| refusal.note(client, &path))?;
     Ok((reader.compat(), length, fact))
 }
 
-/// Finds the file at a path, and logs the request.
-pub(super) async fn find(tree: &Tree, client: Requester, path: &str) -> Result<Content, Problem> {
-    let found = match target(path) {
-        Some(target) => tree.find(&target, client).await,
-        None => Err(Problem::NotFound(
-            "there is nothing at this path".to_owned(),
-        )),
+/// Waits a moment for the file, and then up to `size_wait` for its size or its refusal.
+async fn wait_until_open(
+    mut opening: JoinHandle<Result<Opened, Refusal>>,
+    size: oneshot::Receiver<u64>,
+    size_wait: Duration,
+) -> Result<(State, Option<u64>, Option<OnceSent>), packet::Error> {
+    let opened = match timeout(OPEN_WAIT, &mut opening).await {
+        Ok(opened) => opened,
+        Err(_) => match timeout(size_wait, size).await {
+            Ok(Ok(length)) => return Ok((State::Opening(opening), Some(length), None)),
+            // The task has ended without a file.
+            Ok(Err(_)) => opening.await,
+            Err(_) => return Ok((State::Opening(opening), None, None)),
+        },
     };
-    match &found {
-        Ok(content) => {
-            let path = without_token(path);
-            tracing::debug!(address = %client.address, path, bytes = content.length, "TFTP request");
-        }
-        Err(problem) => note_failure(client, path, problem),
-    }
-    found
+    let (reader, length, fact) = settle(opened)?;
+    Ok((State::Reading(reader), Some(length), fact))
 }
 
-fn note_failure(client: Requester, path: &str, problem: &Problem) {
-    let (address, path) = (client.address, without_token(path));
-    // Firmware tries names that may not exist, so this is no warning.
-    if let Problem::NotFound(_) = problem {
-        tracing::debug!(%address, path, error = %problem, "TFTP request");
-        metrics::transferred("not_found", 0);
-    } else {
-        tracing::warn!(%address, path, error = %problem, "TFTP request failed");
-        metrics::transferred("failed", 0);
-    }
-}
-
-/// Maps the result of opening to an error for which TFTP has a code.
-fn settle(opened: Result<Result<Opened, Problem>, tokio::task::JoinError>) -> io::Result<Opened> {
+/// Maps the result of opening to the ERROR for the client.
+fn settle(opened: Result<Result<Opened, Refusal>, JoinError>) -> Result<Opened, packet::Error> {
     match opened {
         Ok(Ok(opened)) => Ok(opened),
-        Ok(Err(Problem::NotFound(_))) => Err(io::ErrorKind::NotFound.into()),
-        Ok(Err(problem)) => Err(io::Error::other(problem)),
-        Err(error) => Err(io::Error::other(error)),
+        Ok(Err(refusal)) if refusal.is_not_found() => Err(packet::Error::FileNotFound),
+        Ok(Err(refusal)) => Err(packet::Error::Msg(refusal.to_string())),
+        Err(error) => Err(packet::Error::Msg(error.to_string())),
     }
 }
 
-fn refusal(error: &io::Error) -> packet::Error {
-    match error.kind() {
-        io::ErrorKind::NotFound => packet::Error::FileNotFound,
-        _ => packet::Error::Msg(error.to_string()),
+/// Of a reader's error, async-tftp tells the client only the kind.
+fn io_error(refusal: &packet::Error) -> io::Error {
+    match refusal {
+        packet::Error::FileNotFound => io::ErrorKind::NotFound.into(),
+        _ => io::ErrorKind::Other.into(),
     }
 }
 
@@ -219,7 +218,7 @@ pub(super) struct Transfer {
 }
 
 enum State {
-    Opening(JoinHandle<Result<Opened, Problem>>),
+    Opening(JoinHandle<Result<Opened, Refusal>>),
     Reading(Compat<Reader>),
 }
 
@@ -235,7 +234,7 @@ impl AsyncRead for Transfer {
             let polled = match &mut transfer.state {
                 State::Opening(opening) => {
                     let opened = ready!(Pin::new(opening).poll(context));
-                    let (reader, _, fact) = settle(opened)?;
+                    let (reader, _, fact) = settle(opened).map_err(|refusal| io_error(&refusal))?;
                     transfer.state = State::Reading(reader);
                     transfer.fact = fact;
                     continue;

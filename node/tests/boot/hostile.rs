@@ -188,7 +188,7 @@ async fn odd_tftp_requests_hurt_nobody() {
         (rrq(b"undionly.kpxe\0octet\0timeout\0999\0"), 3),
         (
             rrq(b"undionly.kpxe\0octet\0tsize\x0018446744073709551615\0"),
-            3,
+            6,
         ),
         (b"\0\x02undionly.kpxe\0octet\0".to_vec(), 5),
         (options(2000), 3),

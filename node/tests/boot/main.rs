@@ -15,5 +15,6 @@ mod metadata;
 mod proxy_mode;
 mod replay;
 mod tftp;
+mod tftp_senders;
 mod tree;
 mod virtual_media;

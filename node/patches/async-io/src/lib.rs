@@ -3,13 +3,15 @@
 //! Each TFTP block is a round trip, so a server mostly waits. The real async-io makes system calls for each packet and
 //! each time-out, and wakes itself for them. tokio registers a socket once and keeps its timers in the process. So
 //! async-tftp runs on tokio like everything else: see `docs/adr/0014-tftp-runs-on-threads-of-its-own.md`.
-
-mod request;
+//!
+//! The sockets also do two things that async-tftp does not: they let the node rewrite each request, and they end a
+//! transfer at the client's ERROR.
 
 use std::io;
 use std::net::{SocketAddr, UdpSocket};
 use std::os::fd::AsRawFd;
 use std::sync::OnceLock;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use tokio::io::Interest;
@@ -18,13 +20,22 @@ use tokio::io::unix::AsyncFd;
 /// How long to wait when the send buffer is full. A gigabit link drains it in little more than this.
 const SEND_PAUSE: Duration = Duration::from_millis(1);
 
+/// The opcode of TFTP's ERROR (RFC 1350 §5).
+const ERROR: [u8; 2] = [0, 5];
+
+/// Makes the packet that async-tftp gets from the one that a client has sent. None drops it.
+type Rewrite = Box<dyn Fn(&[u8], SocketAddr) -> Option<Vec<u8>> + Send + Sync>;
+
 /// A socket that is registered with the tokio runtime in which it was created.
-#[derive(Debug)]
 pub struct Async<T: AsRawFd> {
     /// Registered only for reading, because each sent packet would cause a writable event.
     socket: AsyncFd<T>,
     /// The connected peer, if the socket is for one peer only.
     peer: Option<OnceLock<SocketAddr>>,
+    /// Whether that peer has sent an ERROR.
+    is_aborted: AtomicBool,
+    /// Only a listening socket has this.
+    rewrite: Option<Rewrite>,
 }
 
 impl<T: AsRawFd> Async<T> {
@@ -49,7 +60,26 @@ impl Async<UdpSocket> {
         socket.set_nonblocking(true)?;
         // SAFETY: the socket owns its file descriptor, which stays open until the `AsyncFd` is dropped.
         let socket = unsafe { AsyncFd::register_with_interest(socket, Interest::READABLE) }?;
-        Ok(Self { socket, peer: None })
+        Ok(Self {
+            socket,
+            peer: None,
+            is_aborted: AtomicBool::new(false),
+            rewrite: None,
+        })
+    }
+
+    /// Takes a socket for requests. Its reader gets what `rewrite` makes of each packet and its sender.
+    ///
+    /// # Panics
+    /// Outside of a tokio runtime.
+    pub fn listening(
+        socket: UdpSocket,
+        rewrite: impl Fn(&[u8], SocketAddr) -> Option<Vec<u8>> + Send + Sync + 'static,
+    ) -> io::Result<Self> {
+        Ok(Self {
+            rewrite: Some(Box::new(rewrite)),
+            ..Self::new(socket)?
+        })
     }
 
     /// Binds a socket for one transfer. It connects to the first peer that it sends to. The kernel then looks up the
@@ -65,12 +95,33 @@ impl Async<UdpSocket> {
         })
     }
 
-    /// Waits for a packet, and returns its length and its sender. A packet longer than `buffer` is truncated. On a
-    /// listening socket, requests that async-tftp cannot parse are repaired first.
+    /// Waits for a packet, and returns its length and its sender. A packet longer than `buffer` is truncated.
     ///
     /// # Errors
-    /// Any error of the socket. A socket for one peer reports only `ConnectionRefused`, when the peer's port is closed.
+    /// Any error of the socket. A socket for one peer reports only `ConnectionRefused`, when the peer's port is closed,
+    /// and `ConnectionAborted`, when the peer sends an ERROR (RFC 1350 §7).
     pub async fn recv_from(&self, buffer: &mut [u8]) -> io::Result<(usize, SocketAddr)> {
+        loop {
+            let (length, from) = self.receive(buffer).await?;
+            let packet = buffer.get(..length).unwrap_or_default();
+            if self.peer.is_some() && packet.starts_with(&ERROR) {
+                self.is_aborted.store(true, Ordering::Relaxed);
+                return Err(io::ErrorKind::ConnectionAborted.into());
+            }
+            let Some(rewrite) = &self.rewrite else {
+                return Ok((length, from));
+            };
+            if let Some(request) = rewrite(packet, from)
+                && let Some(place) = buffer.get_mut(..request.len())
+            {
+                place.copy_from_slice(&request);
+                let_transfers_end().await;
+                return Ok((request.len(), from));
+            }
+        }
+    }
+
+    async fn receive(&self, buffer: &mut [u8]) -> io::Result<(usize, SocketAddr)> {
         loop {
             // A closed port signals an error, not readable data.
             let got = self
@@ -80,9 +131,6 @@ impl Async<UdpSocket> {
                 });
             match got.await {
                 Err(error) if self.is_transient(&error) => {}
-                Ok((length, from)) if self.peer.is_none() => {
-                    return Ok((request::repair(buffer, length), from));
-                }
                 got => return got,
             }
         }
@@ -91,9 +139,13 @@ impl Async<UdpSocket> {
     /// Sends a packet, and waits if the send buffer is full.
     ///
     /// # Errors
-    /// Any error of the socket: `ConnectionRefused` if the peer's port is closed, `InvalidInput` if `to` is not the
-    /// connected peer.
+    /// Any error of the socket: `ConnectionRefused` if the peer's port is closed, `ConnectionAborted` after its ERROR,
+    /// `InvalidInput` if `to` is not the connected peer.
     pub async fn send_to(&self, packet: &[u8], to: impl Into<SocketAddr>) -> io::Result<usize> {
+        // async-tftp would answer with an ERROR, which the client could take for the answer to its next request.
+        if self.is_aborted.load(Ordering::Relaxed) {
+            return Err(io::ErrorKind::ConnectionAborted.into());
+        }
         let to = to.into();
         let is_connected = self.connect(to)?;
         let send = || match is_connected {
@@ -132,6 +184,14 @@ impl Async<UdpSocket> {
             false => Err(io::ErrorKind::InvalidInput.into()),
         }
     }
+}
+
+/// async-tftp ignores a request while its sender has a transfer, and polls the listening socket first. A client may
+/// have ended that transfer just before. In the first turn the runtime sees its packet, and in the second the transfer
+/// reads it.
+async fn let_transfers_end() {
+    tokio::task::yield_now().await;
+    tokio::task::yield_now().await;
 }
 
 /// Waits for a time.

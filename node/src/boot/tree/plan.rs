@@ -104,7 +104,7 @@ impl Tree {
         };
         if let (Language::Pxelinux, Some(address)) = (language, client.service_address) {
             // pxelinux waits minutes for a dead node.
-            nodes.iter_mut().for_each(|it| it.address = address.into());
+            nodes.iter_mut().for_each(|node| node.address = address);
         }
         Content::of_text(script::render(language, &heading, &task, &nodes))
     }

@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 use std::io;
-use std::net::{Ipv4Addr, SocketAddr};
+use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -13,11 +13,11 @@ use tokio::sync::mpsc;
 use tokio::time::{Instant, timeout_at};
 
 use super::Server;
-use super::packet::{self, Request};
 use crate::boot::{Content, Problem, Reader, Requester, Source, Tree, metrics};
 use crate::gossip::Gossip;
 use crate::spans::{Protocol, Visit};
-use crate::tftp::transfer::find;
+use crate::tftp::file::{self, Refusal};
+use crate::tftp::packet::{self, Mode, Request};
 use crate::tftp::{RETRIES_MAX, RETRY};
 
 /// Peers hear of a transfer after this time, and at each multiple of so many blocks. One of these is where the
@@ -38,10 +38,13 @@ const AHEAD_MAX: u16 = 1 << 15;
 /// What another node needs to go on with a transfer.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Progress {
-    pub server: Ipv4Addr,
+    pub server: IpAddr,
     pub client: SocketAddr,
     pub is_over: bool,
     path: String,
+    /// Nodes of 0.5.0 do not say this.
+    #[serde(default)]
+    mode: Mode,
     etag: String,
     /// The file itself, if it was rendered. Another node would render other bytes.
     text: Option<String>,
@@ -52,13 +55,14 @@ pub struct Progress {
 }
 
 impl Progress {
-    pub fn over(server: Ipv4Addr, client: SocketAddr) -> Self {
+    pub fn over(server: IpAddr, client: SocketAddr) -> Self {
         let (path, etag) = Default::default();
         Self {
             server,
             client,
             is_over: true,
             path,
+            mode: Mode::Octet,
             etag,
             text: None,
             block: 512,
@@ -82,17 +86,17 @@ enum End {
     /// The client is silent here. It may be talking to another holder.
     Silence,
     /// The client is told this.
-    Refused(Problem),
+    Refused(Refusal),
 }
 
 impl From<Problem> for End {
     fn from(problem: Problem) -> Self {
-        Self::Refused(problem)
+        Self::Refused(problem.into())
     }
 }
 
 pub struct Session {
-    server: Ipv4Addr,
+    server: IpAddr,
     client: SocketAddr,
     socket: Arc<UdpSocket>,
     tree: Tree,
@@ -130,10 +134,10 @@ impl Session {
         let refusal = match sent {
             Ok(()) => None,
             Err(End::Silence) => return metrics::transferred("cut", 0),
-            Err(End::Refused(Problem::NotFound(why))) => {
-                Some(packet::error(packet::NOT_FOUND, &why))
+            Err(End::Refused(refusal)) if refusal.is_not_found() => {
+                Some(packet::error(packet::NOT_FOUND, &refusal.to_string()))
             }
-            Err(End::Refused(problem)) => Some(packet::error(packet::OTHER, &problem.to_string())),
+            Err(End::Refused(refusal)) => Some(packet::error(packet::OTHER, &refusal.to_string())),
         };
         if let Some(refusal) = refusal {
             // Nobody acknowledges an error.
@@ -144,23 +148,25 @@ impl Session {
         }
     }
 
-    async fn find(&self, path: &str) -> Result<Content, Problem> {
+    async fn find(&self, path: &str, mode: Mode) -> Result<Content, End> {
         let client = Requester {
             address: self.client.ip(),
             service_address: Some(self.server),
             uefi_http: false,
             visit: Visit::now(Protocol::Tftp),
         };
-        find(&self.tree, client, path).await
+        let found = file::find(&self.tree, client, path, mode).await;
+        found.map_err(End::Refused)
     }
 
     /// Opens the file, and agrees on the options.
     async fn begin(&mut self, request: Request) -> Result<(Content, Progress), End> {
-        let content = self.find(&request.path).await?;
+        let content = self.find(&request.path, request.mode).await?;
         let granted = request.granted(content.length);
         let progress = Progress {
             is_over: false,
             path: request.path,
+            mode: request.mode,
             etag: content.etag.clone(),
             text: match &content.source {
                 Source::Text(text) if text.len() <= TEXT_MAX => {
@@ -186,7 +192,7 @@ impl Session {
     async fn reopen(&self, progress: Progress) -> Result<(Content, Progress), End> {
         let content = match &progress.text {
             Some(text) => Content::of_text(text.clone()),
-            None => self.find(&progress.path).await?,
+            None => self.find(&progress.path, progress.mode).await?,
         };
         if content.etag != progress.etag {
             return Err(Problem::NotFound(

@@ -1,6 +1,6 @@
 //! A TFTP client that can be as wrong as firmware and networks are.
 
-use std::net::{IpAddr, Ipv4Addr, SocketAddr};
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::time::Duration;
 
 use muster_node::tftp;
@@ -28,16 +28,21 @@ pub async fn serve(site: &Site) -> SocketAddr {
         options,
         site.stop.clone(),
     ));
+    wait_for_answer(address).await;
+    address
+}
+
+pub async fn wait_for_answer(address: SocketAddr) {
     for _ in 0..100 {
         let mut client = Client::new(address).await;
         client.request(1, "undionly.kpxe", "").await;
         let answer = client.receive_within(Duration::from_millis(50)).await;
         if answer.is_some() {
             client.acknowledge(1).await;
-            return address;
+            return;
         }
     }
-    panic!("TFTP does not answer");
+    panic!("TFTP does not answer at {address}");
 }
 
 /// What a server answered to a request.
@@ -50,25 +55,35 @@ pub enum Packet {
 
 pub struct Client {
     pub socket: UdpSocket,
-    server: SocketAddr,
+    pub server: SocketAddr,
     /// Where answers come from.
-    transfer: Option<SocketAddr>,
+    pub transfer: Option<SocketAddr>,
+    /// The mode of its requests.
+    pub mode: &'static str,
+    /// The text of the last ERROR that it got.
+    pub error_message: String,
 }
 
 impl Client {
     pub async fn new(server: SocketAddr) -> Self {
-        let socket = UdpSocket::bind("127.0.0.1:0").await.unwrap();
+        let own: IpAddr = if server.is_ipv4() {
+            Ipv4Addr::LOCALHOST.into()
+        } else {
+            Ipv6Addr::LOCALHOST.into()
+        };
         Self {
-            socket,
+            socket: UdpSocket::bind((own, 0)).await.unwrap(),
             server,
             transfer: None,
+            mode: "octet",
+            error_message: String::new(),
         }
     }
 
     /// Sends a read (1) or write (2) request; options as `blksize 1468 tsize 0`.
     pub async fn request(&mut self, code: u8, path: &str, options: &str) {
         let mut packet = vec![0, code];
-        let words = [path, "octet"]
+        let words = [path, self.mode]
             .into_iter()
             .chain(options.split_whitespace());
         for word in words {
@@ -89,7 +104,10 @@ impl Client {
         let number = u16::from_be_bytes([packet[2], packet[3]]);
         Some(match packet[1] {
             3 => Packet::Data(number, packet[4..].to_vec()),
-            5 => Packet::Error(number),
+            5 => {
+                self.error_message = String::from_utf8_lossy(&packet[4..]).into_owned();
+                Packet::Error(number)
+            }
             6 => {
                 let words: Vec<String> = packet[2..packet.len() - 1]
                     .split(|octet| *octet == 0)
