@@ -106,6 +106,30 @@ async fn true_mistakes_are_refused_also_after_a_made_up_value() {
 }
 
 #[tokio::test]
+async fn a_mistake_in_a_shared_template_is_named_once() {
+    let api = site().await;
+    let shared = r#"{% set file = artifact(path="gone") %}"#;
+    let include = r#"{% include "shared" %}"#;
+    let steps = ["look", "validate", "align"].map(|name| json!({"task": name}));
+    let objects = json!([
+        {"kind": "template", "name": "shared", "contents": shared},
+        {"kind": "task", "name": "look", "script": r#"{{ throw(message="unknown role") }}"#},
+        {"kind": "task", "name": "validate", "script": include},
+        {"kind": "task", "name": "align", "script": include},
+        {"kind": "workflow", "name": "w", "steps": steps},
+    ]);
+    api.apply(&objects).await.expect(200);
+    let order = json!({"run": "w", "machines": ["m1", "m2"]});
+    let refusal = api.post(DRY_RUN, &order).await.expect(409).json();
+    let lines: Vec<_> = refusal["detail"].as_str().unwrap().lines().collect();
+    let [_, role, artifact] = lines.as_slice() else {
+        panic!("{lines:#?}");
+    };
+    assert!(role.contains("unknown role"), "{role}");
+    assert!(artifact.contains("m1, m2: task `validate`"), "{artifact}");
+}
+
+#[tokio::test]
 async fn a_step_with_a_condition_may_use_params_that_the_machine_lacks() {
     let api = site().await;
     // The output keeps the order from deciding the condition.

@@ -39,6 +39,7 @@ struct Wanted<'a> {
 
 /// Renders the scripts of some machines, and adds those that fail to the obstacles of the plan. A step with `one` is
 /// offered to the machines by name, so it is only a doubt if it fails for a machine behind one for which it renders.
+/// A mistake in a template that many tasks include is named only for the first, so that it buries no other mistake.
 pub async fn try_scripts(
     app: &App,
     caller: &Caller,
@@ -62,6 +63,7 @@ pub async fn try_scripts(
         }
     }
     let mut scripts = BTreeMap::new();
+    let mut reported = BTreeSet::new();
     for piece in wanted.chunks(TRIED_AT_ONCE) {
         let results = render(app, caller, keyring, (job, runs), piece).await?;
         for (Wanted { run, task, .. }, result) in piece.iter().zip(results) {
@@ -86,7 +88,9 @@ pub async fn try_scripts(
                     if job.is_one(run.step) && has_rendered {
                         let why = format!("if it is chosen for a step with `one`: {why}");
                         doubts.entry(why).or_insert_with(|| run.name.clone());
-                    } else {
+                    } else if problem.template.is_none()
+                        || reported.insert((run.machine, problem.to_string()))
+                    {
                         add_once(plan.obstacles.entry(why).or_default(), &run.name);
                     }
                 }
