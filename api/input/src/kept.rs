@@ -110,8 +110,9 @@ impl Draft {
     }
 }
 
-/// The fields that programs of 0.3.0 cannot know.
-fn newer_fields(kind: ObjectKind) -> &'static [&'static str] {
+/// The fields that older programs cannot know. Those of bootenvs, params and tasks are all newer than 0.5.0, whose
+/// clients get content packs without them.
+pub fn newer_fields(kind: ObjectKind) -> &'static [&'static str] {
     match kind {
         ObjectKind::Machine => &["bmc", "next_server"],
         ObjectKind::Subnet => &[

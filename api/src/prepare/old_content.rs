@@ -1,18 +1,15 @@
 //! The fields of content packs that 0.5.0 does not know. Its lists leave them out, and an apply puts them back.
 
-use muster_input::Draft;
+use muster_input::{Draft, newer_fields};
 use muster_storage::State;
 use muster_storage::model::ObjectKind;
 use serde_json::Value;
 
-/// The fields of a bootenv that 0.5.0 does not know.
-const BOOTENV_FIELDS: &[&str] = &["named_initrds", "final_file"];
-
-/// The same for each list in a content pack.
-const CONTENT_FIELDS: [(&str, &[&str]); 3] = [
-    ("bootenvs", BOOTENV_FIELDS),
-    ("declares", &["purpose"]),
-    ("tasks", &["locks_profile"]),
+/// The lists in a content pack whose objects have such fields.
+const OBJECT_LISTS: [(&str, ObjectKind); 3] = [
+    ("bootenvs", ObjectKind::Bootenv),
+    ("declares", ObjectKind::Param),
+    ("tasks", ObjectKind::Task),
 ];
 
 const STEP_LISTS: [&str; 2] = ["steps", "always"];
@@ -27,9 +24,9 @@ pub fn complete(state: &State, draft: &mut Draft) {
     if draft.fields.get("version") != installed.get("version") {
         return;
     }
-    for (list, fields) in CONTENT_FIELDS {
+    for (list, kind) in OBJECT_LISTS {
         for (sent, stored) in pairs(draft, &installed, list) {
-            keep_fields(sent, stored, fields);
+            keep_fields(sent, stored, newer_fields(kind));
         }
     }
     for (sent, stored) in pairs(draft, &installed, "workflows") {
@@ -75,9 +72,9 @@ fn keep_steps(sent: &mut Value, stored: &Value) {
 }
 
 pub fn adapt_content(content: &mut Value) {
-    for (list, fields) in CONTENT_FIELDS {
+    for (list, kind) in OBJECT_LISTS {
         for object in items_of(content, list) {
-            remove(object, fields);
+            remove(object, newer_fields(kind));
         }
     }
     for workflow in items_of(content, "workflows") {
@@ -98,7 +95,7 @@ fn adapt_step(step: &mut Value) {
 /// The site's own bootenvs stay whole, or an export would silently lose their fields.
 pub fn adapt_bootenv(bootenv: &mut Value) {
     if bootenv.get("owned_by").is_some_and(Value::is_string) {
-        remove(bootenv, BOOTENV_FIELDS);
+        remove(bootenv, newer_fields(ObjectKind::Bootenv));
     }
 }
 

@@ -32,13 +32,10 @@ async fn install(
     body: Document<ContentOrder>,
 ) -> Result<Json<ContentResult>, Problem> {
     let ContentOrder { mut content } = body.parse()?;
-    let left_out = match app.cluster.read(State::knows_uses) {
-        true => Vec::new(),
-        false => content
-            .iter_mut()
-            .flat_map(|pack| [remove_purposes(pack), remove_profile_locks(pack)])
-            .flatten()
-            .collect(),
+    let left_out = if app.cluster.read(State::knows_uses) {
+        Vec::new()
+    } else {
+        content.iter_mut().flat_map(remove_newer_fields).collect()
     };
     let mut objects: Vec<_> = content
         .into_iter()
@@ -86,32 +83,27 @@ async fn install(
     Ok(Json(answer))
 }
 
-/// Makes content fit a cluster whose schema has no purposes. Returns a warning if it had any.
-fn remove_purposes(content: &mut Content) -> Option<String> {
-    let removed = content
-        .declares
-        .iter_mut()
-        .filter_map(|param| param.purpose.take());
-    (removed.count() > 0).then(|| {
-        format!(
-            "content pack `{}` cannot mark machines as in use yet; run `muster cluster finalize`, then `muster content upgrade`",
-            content.name
-        )
-    })
-}
-
-/// Makes content fit a cluster whose schema has no `locks_profile`. Returns a warning if a task had it.
-fn remove_profile_locks(content: &mut Content) -> Option<String> {
-    let mut had_locks = false;
+/// Makes content fit a cluster whose schema has neither purposes nor `locks_profile`. Returns a warning for each of
+/// the two that it had.
+fn remove_newer_fields(content: &mut Content) -> Vec<String> {
+    let (mut had_purposes, mut had_locks) = (false, false);
+    for param in &mut content.declares {
+        had_purposes |= param.purpose.take().is_some();
+    }
     for task in &mut content.tasks {
         had_locks |= std::mem::take(&mut task.locks_profile);
     }
-    had_locks.then(|| {
+    let losses = [
+        had_purposes.then_some("mark machines as in use yet"),
+        had_locks.then_some("lock profiles yet, so run its jobs one at a time"),
+    ];
+    let warning = |loss| {
         format!(
-            "content pack `{}` cannot lock profiles yet, so run its jobs one at a time; run `muster cluster finalize`, then `muster content upgrade`",
+            "content pack `{}` cannot {loss}; run `muster cluster finalize`, then `muster content upgrade`",
             content.name
         )
-    })
+    };
+    losses.into_iter().flatten().map(warning).collect()
 }
 
 /// The machines that boot a bootenv, and those that were installed by one, as if they booted it. Only those
