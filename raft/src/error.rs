@@ -3,6 +3,8 @@
 use std::io;
 use std::path::PathBuf;
 
+use tokio::sync::mpsc::error::TrySendError;
+
 /// Why the cluster could not carry out a request.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
@@ -94,6 +96,14 @@ pub enum Error {
 }
 
 impl Error {
+    /// Why a queue of this node has refused a request. Its worker ends only when the node stops.
+    pub(crate) fn of_queue<T>(error: TrySendError<T>) -> Self {
+        match error {
+            TrySendError::Full(_) => Self::Overloaded,
+            TrySendError::Closed(_) => Self::Stopped("it is shutting down".into()),
+        }
+    }
+
     /// Wraps an error of the system with what the node could not do.
     pub fn io(doing: impl Into<String>) -> impl FnOnce(io::Error) -> Self {
         let doing = doing.into();

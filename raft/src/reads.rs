@@ -45,7 +45,7 @@ impl Reads {
         loop {
             self.node.check_running()?;
             let (sender, receiver) = oneshot::channel();
-            self.queue.try_send(sender).map_err(|_| Error::Overloaded)?;
+            self.queue.try_send(sender).map_err(Error::of_queue)?;
             match tokio::time::timeout_at(deadline, receiver).await {
                 Ok(Ok(true)) => return Ok(()),
                 Ok(_) => tokio::time::sleep(RETRY).await,

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use muster_storage::schema;
 use muster_storage::{Command, Outcome, Proposal};
-use tokio::sync::{mpsc, oneshot};
+use tokio::sync::oneshot;
 use tokio::time::Instant;
 
 use super::ticket::{FailedProposal, PROPOSAL_BYTES_MAX, Ticket, Why, octets};
@@ -48,12 +48,10 @@ impl Proposals {
             };
             queue.try_send(ticket).map_err(|error| {
                 metrics::counter!("muster_raft_proposals_shed_total").increment(1);
-                match error {
-                    _ if open => Error::Timeout,
-                    mpsc::error::TrySendError::Full(_) => Error::Overloaded,
-                    mpsc::error::TrySendError::Closed(_) => {
-                        Error::Stopped("it is shutting down".into())
-                    }
+                if open {
+                    Error::Timeout
+                } else {
+                    Error::of_queue(error)
                 }
             })?;
             let setback = match self.answer(reply, deadline).await {

@@ -301,10 +301,10 @@ const HEARING: Duration = Duration::from_millis(50);
 async fn catch_up(parts: Arc<Parts>) {
     let node = &parts.node;
     while let Err(error) = parts.reads.barrier().await {
-        if node.check_running().is_err() {
+        if matches!(error, Error::Stopped(_)) {
             return;
         }
-        // A full or closed queue refuses without waiting. A loop that never waits could not be cancelled by a stop.
+        // A full queue refuses without waiting. A loop that never waits could not be cancelled by a stop.
         if matches!(error, Error::Overloaded) {
             tokio::time::sleep(HEARING).await;
         }
