@@ -422,6 +422,16 @@ tests:
     promql_expr_test:
       - {expr: 'ALERTS{alertname="MusterDhcpSilent", alertstate="firing"}', eval_time: 10m, exp_samples: []}
       - {expr: 'ALERTS{alertname="MusterDhcpSilent", alertstate="firing"}', eval_time: 30m, exp_samples: []}
+  - name: MusterAddressDeclined
+    interval: 1m
+    input_series:
+      - {series: 'muster_alerts_total{cluster="s", instance="n1", job="muster", trouble="address_declined"}', values: '0+0x10 1+0x60'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertname="MusterAddressDeclined", alertstate="firing"}', eval_time: 10m, exp_samples: []}
+      - expr: 'ALERTS{alertname="MusterAddressDeclined", alertstate="firing"}'
+        eval_time: 15m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="MusterAddressDeclined", alertstate="firing", severity="warning", cluster="s"}', value: 1}
   - name: MusterInstallFailed
     interval: 1m
     input_series:

@@ -435,6 +435,16 @@ groups:
             `sum by (reason) (rate(muster_dhcp_outcomes_total{outcome="silence"}[10m]))` shows the reasons, for example
             no subnet for their network, a full pool or no quorum.
 
+      - alert: MusterAddressDeclined
+        expr: sum by (cluster) (increase(muster_alerts_total{trouble="address_declined"}[30m])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "A DHCPv6 client of cluster {{ $labels.cluster }} has found its address in use."
+          description: The address follows from the MAC of the client, so it gets no other one.
+          action: >-
+            Run `muster events list`. The event `alert` has the address and the MAC. Look for a second NIC with that MAC,
+            or a host that was given the address by hand.
+
   - name: muster-boot
     rules:
       - alert: MusterInstallFailed
