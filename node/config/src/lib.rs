@@ -43,7 +43,8 @@ pub struct ServeOptions {
     #[arg(long, value_name = "NAME", env = "MUSTER_NODE_NAME")]
     pub node_name: Option<String>,
     /// Tell other nodes and machines to reach this node at this address [default: the address
-    /// that the node had before; at its first start, the host's only global address].
+    /// that the node had before; at its first start, the host's only global address, with
+    /// IPv4 before IPv6].
     #[arg(long, value_name = "IP", env = "MUSTER_ADVERTISE")]
     pub advertise: Option<IpAddr>,
     /// Serve DHCP on these interfaces: names separated by commas, `all` or `none`.

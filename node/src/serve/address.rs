@@ -14,6 +14,7 @@ use nix::ifaddrs::{InterfaceAddress, getifaddrs};
 use super::Error;
 use super::files::write_file;
 use crate::ethernet::interface_of;
+use crate::ethernet::ipv6_addresses::{self, StableAddress};
 use crate::notify::notify;
 
 /// The file in the data directory with the name of the NIC that had the address, and then the host's other addresses,
@@ -47,12 +48,14 @@ const VIRTUAL_INTERFACES: [&str; 11] = [
 struct HostAddress {
     interface: String,
     address: Option<IpAddr>,
-    /// Whether it is a /32, as virtual IPs are.
+    /// Whether it is a /32 or a /128, as virtual IPs are.
     is_single: bool,
+    /// Whether it is a global IPv6 address that is not temporary, deprecated or tentative.
+    is_stable6: bool,
 }
 
 impl HostAddress {
-    fn of(entry: &InterfaceAddress) -> Self {
+    fn of(entry: &InterfaceAddress, stable: &[StableAddress]) -> Self {
         let v4 = entry
             .address
             .and_then(|address| Some(address.as_sockaddr_in()?.ip().into()));
@@ -62,19 +65,25 @@ impl HostAddress {
         let mask = entry
             .netmask
             .and_then(|mask| Some(mask.as_sockaddr_in()?.ip()));
+        let mask6 = entry
+            .netmask
+            .and_then(|mask| Some(mask.as_sockaddr_in6()?.ip().to_bits()));
         Self {
             interface: interface_of(entry).to_owned(),
             address: v4.or(v6),
-            is_single: mask == Some(Ipv4Addr::BROADCAST),
+            is_single: mask == Some(Ipv4Addr::BROADCAST) || mask6 == Some(u128::MAX),
+            is_stable6: stable
+                .iter()
+                .any(|known| v6 == Some(IpAddr::V6(known.address))),
         }
     }
 
-    /// The address, if it is one of IPv4 that others can reach.
+    /// The address, if others can reach it.
     fn global(&self) -> Option<IpAddr> {
-        let is_global =
-            |v4: Ipv4Addr| !v4.is_loopback() && !v4.is_link_local() && !v4.is_unspecified();
-        self.address
-            .filter(|address| matches!(address, IpAddr::V4(v4) if is_global(*v4)))
+        self.address.filter(|address| match address {
+            IpAddr::V4(v4) => !v4.is_loopback() && !v4.is_link_local() && !v4.is_unspecified(),
+            IpAddr::V6(_) => self.is_stable6,
+        })
     }
 }
 
@@ -83,7 +92,10 @@ fn host_addresses() -> Result<Vec<HostAddress>, Error> {
         doing: "cannot list the network interfaces".to_owned(),
         source: error.into(),
     })?;
-    Ok(entries.map(|entry| HostAddress::of(&entry)).collect())
+    let stable = ipv6_addresses::stable();
+    Ok(entries
+        .map(|entry| HostAddress::of(&entry, &stable))
+        .collect())
 }
 
 /// The global addresses of the host, for a message.
@@ -136,7 +148,9 @@ impl Recorded {
             .filter(is_eligible)
             .filter(|entry| !entry.is_single);
         let mut new: Vec<IpAddr> = eligible.filter_map(HostAddress::global).collect();
-        new.retain(|address| !self.other_addresses.contains(address));
+        new.retain(|address| {
+            address.is_ipv4() == self.address.is_ipv4() && !self.other_addresses.contains(address)
+        });
         match new[..] {
             [only] => Some(only),
             _ => None,
@@ -247,13 +261,14 @@ fn check_configured(address: IpAddr, host: &[HostAddress]) -> Result<IpAddr, Err
     )))
 }
 
-/// The address of this host that others can reach, if it has just one.
+/// The address of this host that others can reach, if it has just one. IPv6 counts only on a host without IPv4.
 fn only_global_address(host: &[HostAddress]) -> Result<IpAddr, Error> {
-    match host
+    let (ipv4, ipv6): (Vec<IpAddr>, Vec<IpAddr>) = host
         .iter()
         .filter_map(HostAddress::global)
-        .collect::<Vec<_>>()[..]
-    {
+        .partition(IpAddr::is_ipv4);
+    let candidates = if ipv4.is_empty() { ipv6 } else { ipv4 };
+    match candidates[..] {
         [address] => Ok(address),
         // It may come in a moment.
         [] => Err(Error::Service(
@@ -271,7 +286,7 @@ fn only_global_address(host: &[HostAddress]) -> Result<IpAddr, Error> {
 mod tests {
     use super::*;
 
-    /// Reads `eth0=10.0.0.1/24 eth1`.
+    /// Reads `eth0=10.0.0.1/24 eth1`. Of IPv6 addresses, those in 2001:db8::/32 are stable.
     fn host(text: &str) -> Vec<HostAddress> {
         let entry = |word: &str| {
             let (interface, network) = word.split_once('=').unwrap_or((word, ""));
@@ -279,9 +294,38 @@ mod tests {
                 interface: interface.to_owned(),
                 address: network.split('/').next().unwrap().parse().ok(),
                 is_single: network.ends_with("/32"),
+                is_stable6: network.starts_with("2001:db8:"),
             }
         };
         text.split(' ').map(entry).collect()
+    }
+
+    #[test]
+    fn a_new_node_takes_an_ipv6_address_only_on_a_host_without_ipv4() {
+        for (has, expected) in [
+            (
+                "lo=127.0.0.1/8 eth0=fe80::1/64 eth0=2001:db8::1/64",
+                Some("2001:db8::1"),
+            ),
+            (
+                "eth0=169.254.1.1/16 eth0=2001:db8::1/64",
+                Some("2001:db8::1"),
+            ),
+            ("eth0=10.0.0.1/24 eth0=2001:db8::1/64", Some("10.0.0.1")),
+            (
+                "eth0=10.0.0.1/24 eth1=10.1.0.1/24 eth0=2001:db8::1/64",
+                None,
+            ),
+            ("eth0=2001:db8::1/64 eth1=2001:db8:1::1/64", None),
+            ("eth0=fe80::1/64", None),
+        ] {
+            let found = only_global_address(&host(has)).ok();
+            assert_eq!(
+                found,
+                expected.map(|address| address.parse().unwrap()),
+                "{has}"
+            );
+        }
     }
 
     #[test]
@@ -300,6 +344,8 @@ mod tests {
             ("eth0=10.9.0.1/24 eth0=10.9.0.2/24", None, None),
             ("eth0=10.9.0.1/24 docker0=172.17.0.1/16", None, new),
             ("eth0=10.5.0.1/24", None, None),
+            ("eth0=2001:db8::1/64", None, None),
+            ("eth0=10.9.0.1/24 eth0=2001:db8::1/64", None, new),
             ("ens3=10.9.0.1/24 docker0=172.17.0.1/16", None, new),
         ] {
             let recorded = Recorded {
