@@ -46,13 +46,16 @@ pub fn router(nodes: impl Fn() -> Vec<Node> + Clone + Send + Sync + 'static) -> 
 
 fn page(nodes: &[Node]) -> Response {
     let (mut policy, mut list) = (POLICY.to_owned(), Vec::new());
-    // A policy cannot name an IPv6 address.
-    for Node { name, api } in nodes.iter().filter(|it| it.api.is_ipv4()) {
+    for Node { name, api } in nodes {
         let name = name.replace(
             |c: char| !c.is_ascii_alphanumeric() && !".-_".contains(c),
             "_",
         );
-        policy += &format!(" https://{api}");
+        // The grammar of a policy has no IPv6 addresses (CSP 3, §2.3.1), so for such a node it can name only the port.
+        policy += &match api {
+            SocketAddr::V4(api) => format!(" https://{api}"),
+            SocketAddr::V6(api) => format!(" https://*:{}", api.port()),
+        };
         list.push(format!("{name}=https://{api}"));
     }
     let headers = [

@@ -27,7 +27,7 @@ pub use changed_rules::changed_rules;
 pub use check::check_all;
 pub use content::{all_deleted, unpacked};
 pub use digests::Digests;
-pub use impact::{Proposed, hurts, told_of_hurts};
+pub use impact::{Proposed, hurts, subnet6_asks_nodes, told_of_hurts};
 pub use param_typos::misspelt_params;
 pub use seal::{Sealing, open_secret, reseal, resealed, sealed_for_key, sealing};
 pub use size::weight;

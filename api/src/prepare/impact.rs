@@ -1,6 +1,7 @@
 //! Whom a change hurts. Every way to write or delete objects asks [`hurts`] before it proposes anything, so a dry run
 //! and the real write say the same.
 
+mod ipv6;
 mod leases;
 mod names;
 
@@ -15,6 +16,7 @@ use muster_types::writes::CAN_HURT;
 use uuid::Uuid;
 
 use super::Warning;
+pub use ipv6::subnet6_asks_nodes;
 use leases::Serving;
 
 /// How many clients or objects one text names. The others are counted.
@@ -120,9 +122,10 @@ struct Site<'a> {
 }
 
 impl<'a> Site<'a> {
-    /// Who loses something by the change of an object that is not a subnet.
+    /// Who loses something by the change of an object that is not an IPv4 subnet.
     fn hurt_by(&self, kind: ObjectKind, key: &str) -> Vec<String> {
         match kind {
+            ObjectKind::Subnet6 => ipv6::of_subnet(self, key),
             ObjectKind::Reservation => Vec::from_iter(leases::of_reservation(self, key)),
             ObjectKind::Profile => Vec::from_iter(self.lost_job_values(key)),
             ObjectKind::Zone => Vec::from_iter(names::of_zone(self, key)),

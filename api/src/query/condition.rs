@@ -2,9 +2,9 @@
 
 use std::borrow::Cow;
 use std::cmp::Ordering;
-use std::net::Ipv4Addr;
+use std::net::IpAddr;
 
-use ipnet::Ipv4Net;
+use ipnet::IpNet;
 use jiff::Timestamp;
 use serde_json::Value;
 
@@ -32,7 +32,7 @@ pub enum Test {
     /// It is this word or number. Words without quotes can also be `true`, `false` and `null`.
     Is { text: String, quoted: bool },
     /// It is an address of this network.
-    Within(Ipv4Net),
+    Within(IpNet),
     /// It matches a pattern.
     Matches { pattern: Pattern, text: String },
     /// It is on the given side of a bound.
@@ -43,7 +43,7 @@ pub enum Test {
 #[derive(Clone, Debug)]
 pub enum Bound {
     Number(f64),
-    Address(Ipv4Addr),
+    Address(IpAddr),
     Time(Timestamp),
     Text(String),
 }
@@ -127,8 +127,8 @@ impl Test {
                 *wanted == text || value.is_f64() && value.as_f64() == wanted.parse().ok()
             }
             Self::Within(network) => text
-                .parse::<Ipv4Addr>()
-                .is_ok_and(|it| network.contains(&it)),
+                .parse::<IpAddr>()
+                .is_ok_and(|address| network.contains(&address)),
             Self::Matches { pattern, .. } => pattern.is_match(&text),
             Self::Compares(bound, is_wanted) => bound.compare(&text).is_some_and(is_wanted),
         }
@@ -151,7 +151,10 @@ impl Bound {
     fn compare(&self, text: &str) -> Option<Ordering> {
         match self {
             Self::Number(bound) => number(text)?.partial_cmp(bound),
-            Self::Address(bound) => Some(text.parse::<Ipv4Addr>().ok()?.cmp(bound)),
+            Self::Address(bound) => {
+                let address: IpAddr = text.parse().ok()?;
+                (address.is_ipv4() == bound.is_ipv4()).then(|| address.cmp(bound))
+            }
             Self::Time(bound) => Some(time(text)?.cmp(bound)),
             Self::Text(bound) => Some(text.cmp(bound)),
         }

@@ -3,6 +3,7 @@
 use std::sync::LazyLock;
 
 use muster_input::{Form, shapes};
+use muster_types::fields::ADDRESSES6;
 use muster_types::nearest::advice;
 use muster_types::resource::Resource;
 use muster_types::resource_schemas::searchable;
@@ -33,6 +34,7 @@ pub(super) enum Holds {
     Number,
     Time,
     Address,
+    Address6,
     Mac,
     Words(Vec<String>),
 }
@@ -108,6 +110,7 @@ impl Field {
         }
         let holds = match top {
             "address" if resource != Resource::Nodes => Holds::Address,
+            ADDRESSES6 => Holds::Address6,
             "mac" | "macs" => Holds::Mac,
             _ => holds,
         };

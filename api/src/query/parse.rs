@@ -1,8 +1,9 @@
 //! Reads a condition such as `labels.rack in (r1, r2) and not locked`.
 
 use std::cmp::Ordering;
-use std::net::Ipv4Addr;
+use std::net::{Ipv4Addr, Ipv6Addr};
 
+use ipnet::IpNet;
 use muster_storage::model::{Mac, Selector};
 use muster_types::Problem;
 use muster_types::nearest::advice;
@@ -147,11 +148,17 @@ impl Parser<'_> {
         let mut parts = Vec::new();
         loop {
             let value = self.value("]")?;
-            let network = value.0.parse().map(Test::Within);
-            if network.is_err() || field.holds != Holds::Address {
+            let network = value.0.parse().ok();
+            let fits_field = matches!(
+                (&field.holds, network),
+                (Holds::Address, Some(IpNet::V4(_))) | (Holds::Address6, Some(IpNet::V6(_)))
+            );
+            if !fits_field {
                 parts.push(self.one_of(field, value)?);
             }
-            parts.extend(network.map(|test| Condition::Test(field.clone(), test)));
+            parts.extend(
+                network.map(|network| Condition::Test(field.clone(), Test::Within(network))),
+            );
             match end {
                 Some(_) if self.sign(",") => {}
                 Some(end) if !self.sign(end) => {
@@ -338,6 +345,16 @@ fn checked(field: &Field, text: String) -> Parsed<String> {
         Holds::Mac => (
             text.parse::<Mac>().ok().map(|it| it.to_string()),
             "write a whole MAC, or use ~ for a part",
+        ),
+        Holds::Address if text.contains(':') => (
+            None,
+            "it is IPv4; machines have their IPv6 addresses in the field `addresses6`",
+        ),
+        Holds::Address6 => (
+            text.parse::<Ipv6Addr>()
+                .ok()
+                .map(|address| address.to_string()),
+            "write an IPv6 address, or use `in` for a network",
         ),
         Holds::Address => (
             text.parse::<Ipv4Addr>().ok().map(|_| lower),

@@ -49,7 +49,10 @@ pub fn read(field: &Field, text: &str, is_after_equals: bool) -> Result<Pattern,
     if text.starts_with('^') || text.ends_with('$') {
         return compile(text, text);
     }
-    if field.holds == Holds::Address && text.contains(['/', '-']) && !text.contains('[') {
+    if matches!(field.holds, Holds::Address | Holds::Address6)
+        && text.contains(['/', '-'])
+        && !text.contains('[')
+    {
         return Err(format!(
             "no address contains `{text}`; use `in` for a network, and >= and <= for a range"
         ));

@@ -76,6 +76,7 @@ impl Field {
                     | "locked"
                     | fields::CLAIM
                     | "address"
+                    | fields::ADDRESSES6
                     | "phase"
                     | "last_seen"
                     | fields::POWER
@@ -323,6 +324,7 @@ fn of_machine(state: &State, machine: &Machine, name: &str) -> Option<Value> {
         "address" => state
             .address_of_machine(machine, state.time())
             .map(|it| it.to_string().into()),
+        fields::ADDRESSES6 => Some(view::addresses6(state, machine).into()),
         "last_seen" => {
             let facts = state.timeline(uuid).into_iter().flat_map(|it| &it.facts);
             let seen = facts

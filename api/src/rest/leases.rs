@@ -10,18 +10,19 @@ use std::net::Ipv4Addr;
 use axum::extract::State;
 use axum::http::{StatusCode, header};
 use muster_storage::Command;
+use muster_storage::access::Rights;
 use muster_types::Problem;
 use muster_types::leases::{self as api, Lease};
 use muster_types::values::to_json;
 
-use super::DONE;
 use super::request::extract::Key;
 use super::write::conditions::{Conditions, etag};
 use super::write::{AuthenticatedCaller, write};
-use crate::Shared;
+use super::{DONE, lookup};
 use crate::access::{Access, visible};
 use crate::rest::handlers::Encoded;
 use crate::rest::handlers::Handlers;
+use crate::{App, Shared};
 
 pub fn bind(handlers: &mut Handlers) {
     handlers.on(&api::GET_LEASE, get_one);
@@ -31,8 +32,11 @@ pub fn bind(handlers: &mut Handlers) {
     handlers.on(&muster_types::dhcp::COMPARE_DHCP, compare::with_old_server);
 }
 
-fn address(key: &str) -> Result<Ipv4Addr, Problem> {
-    key.parse().map_err(|_| Problem::not_found("lease", key))
+fn address(app: &App, rights: &Rights, key: &str) -> Result<Ipv4Addr, Problem> {
+    key.parse().map_err(|_| {
+        app.cluster
+            .read(|state| lookup::no_lease(rights, state, key))
+    })
 }
 
 async fn get_one(
@@ -40,7 +44,7 @@ async fn get_one(
     access: Access,
     Key(key): Key,
 ) -> Result<Encoded<Lease>, Problem> {
-    let address = address(&key)?;
+    let address = address(&app, &access.rights, &key)?;
     let vouched = app.cluster.vouched_by_all();
     let found = app.cluster.read(|state| {
         let record = state.lease(address)?;
@@ -60,7 +64,7 @@ async fn end(
     Key(key): Key,
     conditions: Conditions,
 ) -> Result<StatusCode, Problem> {
-    let address = address(&key)?;
+    let address = address(&app, caller.rights(), &key)?;
     write(
         &app,
         caller,

@@ -1,7 +1,7 @@
 //! Finds what a request names. A machine is found by its name, its UUID, a MAC, or the address that it has. A name takes
 //! precedence, even if it looks like something else. What the user may not read is not found, and not suggested.
 
-use std::net::Ipv4Addr;
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use std::sync::Arc;
 
 use muster_storage::State;
@@ -75,7 +75,10 @@ pub fn record<'a>(rights: &Rights, state: &'a State, key: &str) -> Option<&'a Ar
         by("macs", it) || by("name", it) && (it.object.key() == key || key.parse::<Mac>().is_err())
     });
     named.or_else(|| {
-        let holder = holder(state, key.parse().ok()?)?;
+        let holder = match key.parse().ok()? {
+            IpAddr::V4(address) => holder(state, address)?,
+            IpAddr::V6(address) => state.machine_at6(address)?,
+        };
         state
             .object(ObjectKind::Machine, &holder.name)
             .filter(|it| by("address", it))
@@ -88,8 +91,11 @@ pub fn not_found(rights: &Rights, state: &State, kind: ObjectKind, key: &str) ->
     let known = state.objects_after(kind, None).take(COMPARED_MAX + 1);
     let known: Vec<&Object> = known.map(|record| &record.object).collect();
     let sees = |object: &Object| rights.sees(&Target::object(state, object));
-    let advice = match (kind, key.parse::<Ipv4Addr>(), key.parse::<Mac>()) {
-        (ObjectKind::Machine, Ok(_), _) => {
+    let advice = match (kind, key.parse::<IpAddr>(), key.parse::<Mac>()) {
+        (ObjectKind::Machine, Ok(IpAddr::V6(_)), _) => {
+            Some("DHCPv6 gives this address to no machine".to_owned())
+        }
+        (ObjectKind::Machine, Ok(IpAddr::V4(_)), _) => {
             Some("no machine has this address, and it is not reserved for one".to_owned())
         }
         (ObjectKind::Machine, _, Ok(_)) => Some("no machine has this MAC".to_owned()),
@@ -143,7 +149,7 @@ pub fn item(rights: &Rights, app: &App, resource: Resource, key: &str) -> Option
 pub fn missing(rights: &Rights, app: &App, resource: Resource, key: &str) -> Problem {
     app.cluster.read(|state| match resource {
         Resource::Objects(kind) => not_found(rights, state, kind, key),
-        Resource::Leases => Problem::not_found("lease", key),
+        Resource::Leases => no_lease(rights, state, key),
         Resource::Nodes if !visible::all(rights, Scope::Cluster) => Problem::not_found("node", key),
         Resource::Nodes => {
             let advice = advice(key, &Vec::from_iter(state.members().map(|it| &it.name)));
@@ -153,6 +159,33 @@ pub fn missing(rights: &Rights, app: &App, resource: Resource, key: &str) -> Pro
             )
         }
     })
+}
+
+/// The problem that there is no such lease. For an IPv6 address it says whose that is.
+pub fn no_lease(rights: &Rights, state: &State, key: &str) -> Problem {
+    let Ok(address) = key.parse::<Ipv6Addr>() else {
+        return Problem::not_found("lease", key);
+    };
+    let advice = match (machine(rights, state, key), nic_at6(rights, state, address)) {
+        (Ok(Machine { name, .. }), _) => {
+            format!("{address} is that of machine `{name}`; see `muster machines timeline {name}`")
+        }
+        (Err(_), Some(mac)) => {
+            format!("{address} is that of the NIC {mac}; see `muster boot explain {mac}`")
+        }
+        (Err(_), None) => format!(
+            "{address} is not made from a MAC, or is in no served subnet; see `muster subnets6 list`"
+        ),
+    };
+    let detail =
+        format!("IPv6 addresses have no leases, because they follow from prefix and MAC. {advice}");
+    Problem::new(Code::NotFound, detail)
+}
+
+/// The NIC to which DHCPv6 gives an address, unless the subnet is hidden.
+fn nic_at6(rights: &Rights, state: &State, address: Ipv6Addr) -> Option<Mac> {
+    let subnet = Target::named(ObjectKind::Subnet6, &state.subnet6_with(address)?.name);
+    state.nic_at6(address).filter(|_| rights.sees(&subnet))
 }
 
 /// A machine.
@@ -169,6 +202,7 @@ pub fn card(rights: &Rights, state: &State, key: &str) -> Result<Mac, Problem> {
     let lease = key.parse().ok().and_then(|address| bound(state, address));
     let lease = lease.filter(|it| rights.sees(&Target::lease(state, it)));
     let named = key.parse().ok().or_else(|| card_of(lease?));
+    let named = named.or_else(|| nic_at6(rights, state, key.parse().ok()?));
     let machine = match machine(rights, state, key) {
         Ok(machine) => machine,
         Err(unknown) => return named.ok_or(unknown),
@@ -179,8 +213,10 @@ pub fn card(rights: &Rights, state: &State, key: &str) -> Result<Mac, Problem> {
         let leases = state.leases_on_cards(machine);
         card_of(leases.max_by_key(|lease| lease.bound_at)?)
     };
+    let last6 = || Mac::in_address(*state.addresses6_of(machine).first()?);
     let card = named.filter(own).or_else(|| last().filter(own));
-    card.or_else(|| machine.macs.first().copied())
+    card.or_else(last6)
+        .or_else(|| machine.macs.first().copied())
         .ok_or_else(|| Problem::new(Code::Conflict, format!("machine `{key}` has no MAC")))
 }
 

@@ -4,7 +4,7 @@ use axum::Json;
 use axum::extract::State;
 use muster_storage::Timestamp;
 use muster_storage::access::{Rights, Scope, Target, Verb};
-use muster_storage::model::{ObjectKind, Zone};
+use muster_storage::model::{ObjectKind, RecordType, Zone};
 use muster_storage::state::{ListedName, NameOwner, NameSource};
 use muster_types::Problem;
 use muster_types::limits::{PAGE_DEFAULT, PAGE_MAX};
@@ -42,10 +42,12 @@ async fn names(
         let Some((owner, listed)) = next else {
             return Ok(Json(page));
         };
-        if listed.is_some() && page.items.len() == limit {
+        let items = listed.map_or_else(Vec::new, |listed| shown(&owner, listed));
+        // The A and AAAA records of a host stay on one page.
+        if !items.is_empty() && !page.items.is_empty() && page.items.len() + items.len() > limit {
             break;
         }
-        page.items.extend(listed.map(|it| shown(&owner, it)));
+        page.items.extend(items);
         after = Some(owner);
         tokio::task::coop::consume_budget().await;
     }
@@ -81,15 +83,30 @@ fn name_after(
     }))
 }
 
-fn shown(owner: &NameOwner, listed: ListedName) -> ZoneName {
-    let record_type = to_json(&listed.record_type);
-    ZoneName {
-        name: listed.name,
-        record_type: record_type.as_str().unwrap_or_default().to_owned(),
-        values: listed.values,
+/// One item for each type of records that the owner has.
+fn shown(owner: &NameOwner, listed: ListedName) -> Vec<ZoneName> {
+    let item = |record_type: RecordType, values: Vec<String>| ZoneName {
+        name: listed.name.clone(),
+        record_type: to_json(&record_type)
+            .as_str()
+            .unwrap_or_default()
+            .to_owned(),
+        values,
         source: owner.source.into(),
         key: owner.key.clone(),
-        note: listed.note,
+        note: listed.note.clone(),
+    };
+    let values = listed.values.clone();
+    let values6: Vec<String> = listed.addresses6.iter().map(ToString::to_string).collect();
+    if values6.is_empty() {
+        vec![item(listed.record_type, values)]
+    } else if values.is_empty() || listed.record_type == RecordType::Aaaa {
+        vec![item(RecordType::Aaaa, [values, values6].concat())]
+    } else {
+        vec![
+            item(listed.record_type, values),
+            item(RecordType::Aaaa, values6),
+        ]
     }
 }
 

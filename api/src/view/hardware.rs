@@ -71,7 +71,11 @@ pub fn discovered(state: &State, found: &Discovered, now: Timestamp) -> discover
     let sighting = &found.sighting;
     discovery::Discovered {
         mac: sighting.mac.to_string(),
-        address: sighting.source().to_string(),
+        address: match sighting.address6 {
+            Some(_) => String::new(),
+            None => sighting.address.to_string(),
+        },
+        address6: sighting.address6.map(|address| address.to_string()),
         name: state.plain_machine(sighting).name,
         ignored: found.ignored,
         why: state.judge(found, now).to_string(),

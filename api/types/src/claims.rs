@@ -12,7 +12,7 @@ use crate::endpoint::{Dry, Endpoint, get, post};
 use crate::machines::{Install, UUID};
 pub use crate::machines::{PoolState, PooledMachine};
 use crate::power::PowerOrder;
-use crate::values::{ADDRESS, Done, Fields, MAC, Page, REVISION, Time};
+use crate::values::{ADDRESS, ADDRESS6, Done, Fields, MAC, Page, REVISION, Time};
 use crate::writes::{CHECK_WARNING, IN_USE};
 
 endpoints! {
@@ -238,6 +238,8 @@ answers! {
         pub address: Option<String> = ADDRESS,
         /// This address, and then the others that its NICs have leased.
         pub addresses: Vec<String> = [ADDRESS],
+        /// The addresses that its NICs have taken by DHCPv6, the one of its last boot first.
+        pub addresses6?: Vec<String> = [ADDRESS6],
         /// The MACs of its NICs.
         pub macs: Vec<String> = [MAC],
         /// Its labels.

@@ -1,4 +1,4 @@
-//! The answers of another DHCP server, compared with those of this cluster.
+//! What this cluster would answer: by DHCPv4, compared with another server, and by DHCPv6.
 
 use std::net::Ipv4Addr;
 
@@ -11,7 +11,7 @@ use serde_json::json;
 
 use crate::endpoint::Needs::Right;
 use crate::endpoint::{Endpoint, post};
-use crate::values::MAC;
+use crate::values::{ADDRESS6, MAC};
 
 endpoints! {
     /// Compare what another DHCP server has answered with what this cluster would answer. Subnets that are off count as
@@ -76,5 +76,17 @@ answers! {
         pub old: Option<String> = "10.77.0.2",
         /// What this cluster would give.
         pub new: Option<String> = "10.77.0.3",
+    }
+
+    /// What DHCPv6 would give a NIC in one IPv6 subnet.
+    pub struct Dhcp6Answer {
+        /// Name of the subnet.
+        pub subnet6: String = "lab",
+        /// The address, which follows from the prefix and the MAC. Null if the NIC gets none.
+        pub address6: Option<String> = ADDRESS6,
+        /// True if the NIC was last seen in this subnet.
+        pub last_seen_here?: Option<bool>,
+        /// Why it gets no address.
+        pub why?: Option<String> = "the mode of the subnet is `off`",
     }
 }

@@ -12,7 +12,7 @@ use serde_json::json;
 use crate::endpoint::Needs::{OfKind, Right};
 use crate::endpoint::{Dry, Endpoint, delete, get, post};
 use crate::query::Paging;
-use crate::values::{ADDRESS, Done, MAC, Page, Time};
+use crate::values::{ADDRESS, ADDRESS6, Done, MAC, Page, Time};
 use crate::writes::Told;
 
 endpoints! {
@@ -74,8 +74,10 @@ answers! {
     pub struct Discovered {
         /// The MAC that it booted from.
         pub mac: String = MAC,
-        /// Its address.
+        /// Its IPv4 address. Empty if it has reported by IPv6.
         pub address: String = ADDRESS,
+        /// Its IPv6 address, if it has reported by IPv6.
+        pub address6?: Option<String> = ADDRESS6,
         /// The name that it gets if nobody gives another.
         pub name: String = "7xk2q53",
         /// Whether it is left alone, and boots its disk.

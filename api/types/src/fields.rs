@@ -53,6 +53,9 @@ pub const HEALTH: &str = "health";
 /// The firmware versions of a machine that has a BMC.
 pub const FIRMWARE: &str = "firmware";
 
+/// The IPv6 addresses of a machine.
+pub const ADDRESSES6: &str = "addresses6";
+
 /// Who uses a machine.
 pub const IN_USE: &str = "in_use";
 
@@ -61,10 +64,14 @@ pub const BOOTENV_BY_JOB: &str = "bootenv_by_job";
 
 /// Fields of a machine that follow from its leases, its install and what it reports. Answers have them only on request,
 /// so that they neither change an ETag nor get into a file.
-pub const DERIVED: [(&str, &str); 9] = [
+pub const DERIVED: [(&str, &str); 10] = [
     (
         "address",
         "The address that its name stands for: a leased one, or else a reserved one",
+    ),
+    (
+        ADDRESSES6,
+        "The addresses that its NICs have taken by DHCPv6, the one of its last boot first",
     ),
     ("phase", "The phase of its latest install"),
     (

@@ -76,6 +76,9 @@ pub fn event_kinds() -> impl Iterator<Item = &'static str> {
 /// Reads the name of a kind of event, in the singular or the plural.
 pub fn event_kind(name: &str) -> Result<&'static str, Problem> {
     let name = name.trim();
+    if let Ok(kind) = name.parse::<ObjectKind>() {
+        return Ok(kind.singular());
+    }
     let found = event_kinds().find(|kind| *kind == name || name.strip_suffix('s') == Some(kind));
     found.ok_or_else(|| {
         let advice = advice(name, &Vec::from_iter(event_kinds()));

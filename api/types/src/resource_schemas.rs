@@ -15,7 +15,7 @@ use crate::objects::{
 };
 use crate::resource::Resource;
 use crate::schema::{add_example, add_fields, everywhere, example_of, remove, settings, written};
-use crate::values::{ADDRESS, Time};
+use crate::values::{ADDRESS, ADDRESS6, Time};
 
 /// The schema of the fields that the cluster sets. Of an object, these are without `kind`.
 pub fn shown(resource: Resource, generator: &mut SchemaGenerator) -> Value {
@@ -44,6 +44,8 @@ pub fn searchable(resource: Resource) -> Value {
     let mut schema = shown(resource, generator);
     if resource == Resource::MACHINES {
         let address = json!({"type": "string", "examples": [ADDRESS]});
+        let addresses6 =
+            json!({"type": "array", "items": {"type": "string"}, "examples": [[ADDRESS6]]});
         let others = [
             Phase::json_schema,
             Time::json_schema,
@@ -57,7 +59,10 @@ pub fn searchable(resource: Resource) -> Value {
             json!({"type": "array", "items": {"type": "string"}, "examples": [["free in pool `ci`"]]}),
             json!({"type": "boolean"}),
         ];
-        let schemas = [address].into_iter().chain(others).chain(of_uses);
+        let schemas = [address, addresses6]
+            .into_iter()
+            .chain(others)
+            .chain(of_uses);
         for ((name, about), mut field) in DERIVED.into_iter().zip(schemas) {
             field["description"] = format!("{about}.").into();
             add_example(&mut field);

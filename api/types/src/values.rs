@@ -124,6 +124,7 @@ macro_rules! schema {
 
 // Examples that many fields have.
 pub(crate) const ADDRESS: &str = "10.77.0.50";
+pub(crate) const ADDRESS6: &str = "2001:db8:77:0:5054:ff:fe00:50";
 pub(crate) const MAC: &str = "52:54:00:00:00:50";
 pub(crate) const REVISION: u64 = 4352;
 pub(crate) const DIGEST: &str = "6923dd1bc0460082c5d55a831908c24a282860b7f1cd6c2b79cf1bc8857c639c";

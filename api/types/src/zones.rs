@@ -30,7 +30,7 @@ words! {
 }
 
 answers! {
-    /// A name in a zone, or a host without one.
+    /// A name in a zone, or a host without one. A host with A and AAAA records has an item for each.
     pub struct ZoneName {
         /// The whole name. Null if none is served.
         pub name: Option<String> = "m1.lab.example.org",

@@ -21,7 +21,7 @@ const FIRST: &[(HelpGroup, &[&str])] = &[
     (HelpGroup::Install, &["media"]),
     (HelpGroup::Boot, &["bootenvs", "templates", "artifacts", "render", "boot"]),
     (HelpGroup::Jobs, &["exec", "run", "jobs", "tasks", "workflows", "agent", "ansible-inventory"]),
-    (HelpGroup::Addresses, &["subnets", "reservations", "leases"]),
+    (HelpGroup::Addresses, &["subnets", "subnets6", "reservations", "leases"]),
     (HelpGroup::Access, &["users", "roles", "tokens"]),
     (HelpGroup::Changes, &["events", "webhooks", "audit", "history", "revert", "undelete"]),
     (HelpGroup::Cluster, &["cluster", "nodes", "settings", "backup", "restore"]),

@@ -95,13 +95,22 @@ async fn probe(context: &Context, options: &InitOptions) -> Result<Vec<NodeNetwo
         .patience(PROBE_WAIT);
     let NodeNetworks { node, mut networks } = context.client.ask(call).await?;
     if networks.is_empty() {
+        if let (None, Some(subnet)) = (&options.interface, status::subnets6(context).await?.first())
+        {
+            return Err(Error::Conflict(format!(
+                "node {node} has no IPv4 network to set up, and the site already has the IPv6 subnet `{}`; see \
+                 `muster status` for the next step",
+                subnet.name
+            )));
+        }
         let which = options
             .interface
             .as_ref()
             .map_or_else(|| "any interface".to_owned(), |name| format!("`{name}`"));
         return Err(Error::Usage(format!(
             "node {node} does not serve DHCP on {which}; an interface must be up, have an IPv4 address, and be allowed \
-             by --dhcp-interfaces of `muster serve`"
+             by --dhcp-interfaces of `muster serve`. For a network with only IPv6, write a subnet6; see `muster explain \
+             subnet6`"
         )));
     }
     for network in &networks {

@@ -8,6 +8,7 @@ pub use muster_input::yaml::yaml;
 use std::io::{self, IsTerminal as _, Write};
 
 use clap::ValueEnum;
+use muster_types::fields::ADDRESSES6;
 use muster_types::values::to_json;
 use serde::Serialize;
 use serde_json::Value;
@@ -74,6 +75,7 @@ impl Printer {
 
     /// A list. A table has these columns, named by their fields.
     pub fn list(self, items: Vec<Value>, columns: &[&str]) -> Result<(), Error> {
+        let columns = &with_ipv6_columns(&items, columns);
         match self.0 {
             Format::Table => self.text(&table(&items, columns)),
             Format::Csv => self.file(&sheet::csv(&items, columns)),
@@ -121,6 +123,21 @@ impl Printer {
     }
 }
 
+/// Adds the columns with IPv6 addresses after `address`, if an item has such an address.
+fn with_ipv6_columns<'a>(items: &[Value], columns: &[&'a str]) -> Vec<&'a str> {
+    let mut shown = columns.to_vec();
+    let Some(position) = columns.iter().position(|column| *column == "address") else {
+        return shown;
+    };
+    for field in ["address6", ADDRESSES6] {
+        let has_address = |item: &Value| item[field].is_string() || item[field].get(0).is_some();
+        if !columns.contains(&field) && items.iter().any(has_address) {
+            shown.insert(position + 1, field);
+        }
+    }
+    shown
+}
+
 fn write(text: &str) -> Result<(), Error> {
     let mut out = io::stdout().lock();
     out.write_all(text.as_bytes())?;
@@ -133,7 +150,7 @@ fn subject(event: &Value) -> String {
         return cell(event, "key");
     }
     let parts = [
-        "machine", "fact", "address", "name", "boots", "path", "phase",
+        "machine", "fact", "address", "address6", "name", "boots", "path", "phase",
     ]
     .into_iter();
     let parts = parts.filter(|name| event["object"].get(name).is_some());

@@ -3,7 +3,7 @@
 use muster_client::{Call, Error as ClientError};
 use muster_input::params::ssh_keys;
 use muster_model::state::GLOBAL;
-use muster_model::{Bootenv, Medium, ObjectKind, Subnet};
+use muster_model::{Bootenv, Medium, ObjectKind, Subnet, Subnet6};
 use muster_types::cluster::{Cluster, DIAGNOSE, GET_CLUSTER, Probe, Severity};
 use serde::Serialize;
 
@@ -113,7 +113,21 @@ async fn subnets(context: &Context) -> Result<Vec<SubnetStatus>, Error> {
         mode: shown("mode", &subnet.mode),
         name: subnet.name,
     };
-    Ok(subnets.into_iter().map(status).collect())
+    let status6 = |subnet: Subnet6| SubnetStatus {
+        cidr: subnet.cidr.to_string(),
+        mode: shown("mode", &subnet.mode),
+        name: subnet.name,
+    };
+    let subnets6 = subnets6(context).await?.into_iter().map(status6);
+    Ok(subnets.into_iter().map(status).chain(subnets6).collect())
+}
+
+/// The IPv6 subnets that the user may read. A node of 0.5.0 has none.
+pub async fn subnets6(context: &Context) -> Result<Vec<Subnet6>, Error> {
+    match stored::all(context, list_of(ObjectKind::Subnet6)).await {
+        Err(Error::Api(ClientError::OlderNode(_))) => Ok(Vec::new()),
+        subnets => Ok(if_allowed(subnets)?.unwrap_or_default()),
+    }
 }
 
 async fn media(context: &Context) -> Result<Vec<Medium>, Error> {
@@ -163,7 +177,7 @@ async fn first_missing_step(context: &Context) -> Result<Option<String>, Error> 
     if count(context, "machines", Some("phase")).await? > 0 {
         return Ok(None);
     }
-    if count(context, "subnets", None).await? == 0 {
+    if count(context, "subnets", None).await? == 0 && subnets6(context).await?.is_empty() {
         return Ok(Some("muster init".to_owned()));
     }
     if site_keys(context).await?.is_empty() {

@@ -4,7 +4,6 @@ use std::path::{Path, PathBuf};
 
 use muster_api::rest;
 use muster_api::server::{self, Serving, SocketFile};
-use muster_storage::model::Subnet;
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 
@@ -29,7 +28,7 @@ pub(super) fn announce_console(cluster: &muster_raft::Cluster) {
     else {
         return;
     };
-    if cluster.read(|state| state.all::<Subnet>().next().is_none()) {
+    if cluster.read(|state| state.boot_subnets().next().is_none()) {
         tracing::info!(%url, "this site has no subnet yet; run `muster init`, or open the web console");
     } else {
         tracing::info!(%url, "the web console is ready");

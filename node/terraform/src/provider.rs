@@ -31,7 +31,7 @@ pub struct Provider {
     /// Cancelled by Ctrl-C.
     stopped: CancellationToken,
     instances: Instances,
-    kinds: [Objects; 4],
+    kinds: [Objects; Objects::KINDS.len()],
 }
 
 impl Provider {

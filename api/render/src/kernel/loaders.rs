@@ -3,7 +3,7 @@
 use std::net::IpAddr;
 
 use muster_storage::State;
-use muster_storage::model::{Bootenv, Machine, Sha256, Subnet};
+use muster_storage::model::{Bootenv, Machine, Sha256, Subnet, Subnet6};
 
 use super::{Language, Line, loaded};
 use crate::machine_token::as_long;
@@ -52,11 +52,17 @@ fn may_have_another_loader(state: &State, machine: &Machine) -> bool {
     let leased = state.leases_on_cards(machine).map(|lease| lease.address);
     let own = leased.chain(state.kept_for(machine));
     let mut own = own.filter_map(|it| state.subnet_with(&[it], it)).peekable();
-    let mut subnets = state.all::<Subnet>();
+    let sends6 = |subnet: &Subnet6| !subnet.loaders.is_empty();
+    let addresses6 = state.addresses6_of(machine);
+    let mut own6 = addresses6
+        .iter()
+        .filter_map(|address| state.subnet6_with(*address));
+    let by_subnet = if own.peek().is_some() || !addresses6.is_empty() {
+        own.any(sends) || own6.any(sends6)
+    } else {
+        state.all::<Subnet>().any(sends) || state.all::<Subnet6>().any(sends6)
+    };
     options::machine_names_boot_file(state, machine)
         || macs.any(|mac| !state.chosen_loaders(*mac, None).is_empty())
-        || match own.peek() {
-            Some(_) => own.any(sends),
-            None => subnets.any(sends),
-        }
+        || by_subnet
 }

@@ -94,6 +94,7 @@ fn claimed(rights: &Rights, state: &State, machine: &Machine, pooled: &Pooled) -
     if reads("address") {
         shown.addresses = addresses(state, machine);
         shown.address = shown.addresses.first().cloned();
+        shown.addresses6 = view::addresses6(state, machine);
     }
     if reads("macs") {
         shown.macs = machine.macs.iter().map(ToString::to_string).collect();

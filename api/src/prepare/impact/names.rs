@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 
 use muster_input::options;
-use muster_storage::model::{Listed as _, NextServer, Object, ObjectKind, Settings, Subnet, Zone};
+use muster_storage::model::{NextServer, Object, ObjectKind, Settings, Zone};
 
 use super::super::dhcp;
-use super::{Site, some_of};
+use super::{Site, some_of, subnet6_asks_nodes};
 
 /// The kinds that can name a service address. The most important ones come first, because a text names only a few.
 const NAMING: [ObjectKind; 5] = [
@@ -25,7 +25,10 @@ pub(super) fn of_zone(site: &Site<'_>, key: &str) -> Option<String> {
     if new.is_some_and(|new| new.subnets == old.subnets) {
         return None;
     }
-    let is_dropped = |it: &Subnet| old.covers(it) && !new.is_some_and(|new| new.covers(it));
+    let is_dropped = |subnet: &Object| {
+        let name = subnet.key();
+        old.covers_named(&name) && !new.is_some_and(|new| new.covers_named(&name))
+    };
     let mut lost = Vec::new();
     if new.is_none() && !old.records.is_empty() {
         lost.push("its fixed records".to_owned());
@@ -48,7 +51,12 @@ fn of_forwarders(site: &Site<'_>, new: Option<&Settings>) -> Option<String> {
     if has_some || site.state.dns_forwarders().is_empty() {
         return None;
     }
-    let subnets = subnets_where(site, |it| options::subnet_asks_nodes(site.state, it))?;
+    let asks_nodes = |subnet: &Object| match subnet {
+        Object::Subnet(subnet) => options::subnet_asks_nodes(site.state, subnet),
+        Object::Subnet6(subnet) => subnet6_asks_nodes(site.state, subnet),
+        _ => false,
+    };
+    let subnets = subnets_where(site, asks_nodes)?;
     Some(format!(
         "dns_forwarders: without them, the clients in {subnets} cannot resolve names outside the zones"
     ))
@@ -126,10 +134,11 @@ fn servers(object: &Object) -> Vec<(String, Ipv4Addr)> {
     servers
 }
 
-/// The names of the subnets that meet a condition after the change, if there are any.
-fn subnets_where(site: &Site<'_>, is_meant: impl Fn(&Subnet) -> bool) -> Option<String> {
+/// The names of the subnets of both families that meet a condition after the change, if there are any.
+fn subnets_where(site: &Site<'_>, is_meant: impl Fn(&Object) -> bool) -> Option<String> {
     let mut subnets = site.all_after(ObjectKind::Subnet);
-    subnets.retain(|it| Subnet::of(it).is_some_and(&is_meant));
+    subnets.extend(site.all_after(ObjectKind::Subnet6));
+    subnets.retain(|subnet| is_meant(subnet));
     let names = subnets.iter().filter_map(|it| site.name_of(it));
     (!subnets.is_empty()).then(|| some_of(names, subnets.len()))
 }

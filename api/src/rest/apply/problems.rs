@@ -259,7 +259,7 @@ fn field_of(object: &Object, rejection: &Rejection) -> Option<String> {
             let place = machine.macs.iter().position(said);
             Some(place.map_or("uuid".to_owned(), |place| format!("macs[{place}]")))
         }
-        Object::Subnet(_) => Some("cidr".to_owned()),
+        Object::Subnet(_) | Object::Subnet6(_) => Some("cidr".to_owned()),
         _ => None,
     }
 }

@@ -49,7 +49,7 @@ fn find<'a>(
     }
     let is_it = |it: &DiscoveryReport| {
         it.hardware.serial.eq_ignore_ascii_case(key)
-            || key.parse() == Ok(it.address)
+            || key.parse() == Ok(it.source())
             || state.plain_machine(it).name == key
     };
     match Vec::from_iter(

@@ -5,6 +5,7 @@ use axum::extract::State;
 use muster_render::template::readable_params;
 use muster_storage::model::Object;
 use muster_types::Problem;
+use muster_types::fields::ADDRESSES6;
 use muster_types::limits::{PAGE_DEFAULT, PAGE_MAX};
 use muster_types::machines::{HostsQuery, InventoryHost, LIST_HOSTS};
 use muster_types::resource::Resource;
@@ -19,7 +20,9 @@ use crate::rest::objects::search::PAGE_OCTETS;
 use crate::rest::request::extract::Params;
 
 /// The fields that a search has too.
-const FIELDS: [&str; 6] = ["name", "uuid", "address", "macs", "profiles", "labels"];
+const FIELDS: [&str; 7] = [
+    "name", "uuid", "address", ADDRESSES6, "macs", "profiles", "labels",
+];
 
 pub fn bind(handlers: &mut Handlers) {
     handlers.on(&LIST_HOSTS, list);

@@ -237,7 +237,8 @@ fn print(context: &Context, answer: &Value) -> Result<(), Error> {
     let claim: Claim = read(answer)?;
     let rows = claim.machines.iter().map(|machine| {
         let phase = machine.install.as_ref().map(|it| it.phase.as_str());
-        json!({"name": machine.name, "address": machine.address, "macs": machine.macs, "phase": phase})
+        json!({"name": machine.name, "address": machine.address, "addresses6": machine.addresses6,
+            "macs": machine.macs, "phase": phase})
     });
     context
         .printer

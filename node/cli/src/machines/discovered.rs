@@ -132,7 +132,7 @@ async fn list(context: &Context) -> Result<(), Error> {
         vec![
             it.mac.clone(),
             it.name.clone(),
-            it.address.clone(),
+            it.address6.as_ref().unwrap_or(&it.address).clone(),
             shown("", &model.trim()),
             size,
             it.why.clone(),

@@ -196,7 +196,7 @@ fn write(dir: &Path, files: &[(String, String)], unread: &[&str]) -> io::Result<
                     "{name} is not from an export; move it away, or choose another directory"
                 )));
             }
-            (false, true) if !unread.iter().any(|kind| name.starts_with(kind)) => {
+            (false, true) if !name.split(['-', '.']).any(|part| unread.contains(&part)) => {
                 outdated.push(entry.path())
             }
             _ => {}

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use clap::Args;
 use muster_client::{Call, Error as ClientError};
+use muster_types::fields::ADDRESSES6;
 use muster_types::limits::PAGE_MAX;
 use muster_types::objects::{LIST_OBJECTS, Match, Matches, SEARCH, SearchQuery};
 use muster_types::values::to_json;
@@ -80,22 +81,24 @@ pub async fn print_usual(
         return print(context, &plain.unwrap_or(search), &[]).await;
     }
     let columns = columns(resource);
-    let table = async |columns: &[&str]| {
-        print(
-            context,
-            &search.clone().query("fields", columns.join(",")),
-            columns,
-        )
-        .await
+    // The table has a column for these only if a machine has an IPv6 address.
+    let optional: &[&str] = if resource == "machines" {
+        &[ADDRESSES6]
+    } else {
+        &[]
     };
-    let printed = match (table(columns).await, columns) {
-        // Nodes of 0.3.0 do not know `roles_from`, and those of 0.5.0 do not know `in_use`.
+    let table = async |columns: &[&str], optional: &[&str]| {
+        let fields = [columns, optional].concat().join(",");
+        print(context, &search.clone().query("fields", fields), columns).await
+    };
+    let printed = match (table(columns, optional).await, columns) {
+        // Nodes of 0.3.0 do not know `roles_from`, and those of 0.5.0 know neither `in_use` nor `addresses6`.
         (
             Err(Error::Api(ClientError::Problem {
                 status: 400 | 422, ..
             })),
             [others @ .., "roles_from" | "in_use"],
-        ) => table(others).await,
+        ) => table(others, &[]).await,
         (printed, _) => printed,
     };
     match (printed, plain) {

@@ -8,20 +8,19 @@ use std::path::PathBuf;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use clap::{Args, Subcommand};
-use muster_client::Call;
+use muster_client::{Call, Error as ClientError};
 use muster_model::ObjectKind;
 use muster_model::Timestamp;
 use muster_types::cluster::{Diagnosis, GET_CLUSTER, GET_NODE_LOG, GET_NODE_METRICS};
 use muster_types::events::GET_EVENTS;
 use muster_types::leases::LIST_LEASES;
 use muster_types::machines::GET_TIMELINE;
-use muster_types::objects::LIST_OBJECTS;
 use serde_json::{Value, json};
 
 use super::backup::Partial;
 use super::doctor::DoctorOptions;
 use super::{Connection, Context, Error, doctor};
-use crate::requests::{pages_up_to, read};
+use crate::requests::{list_of, pages_up_to, read};
 use archive::Archive;
 
 /// How many objects of each kind, and how many leases, go into the file.
@@ -107,9 +106,11 @@ impl Gathering<'_> {
         self.one("cluster.json", Call::to(&GET_CLUSTER, &[]))
             .await?;
         for kind in ObjectKind::ALL {
-            let call = Call::to(&LIST_OBJECTS, &[kind.plural()]);
-            let found = pages_up_to(self.context, call, None, OBJECTS_MAX).await;
-            self.list(&format!("objects/{}.json", kind.plural()), found)?;
+            match pages_up_to(self.context, list_of(kind), None, OBJECTS_MAX).await {
+                // A node that does not know a kind has no such objects.
+                Err(Error::Api(ClientError::OlderNode(_))) => {}
+                found => self.list(&format!("objects/{}.json", kind.plural()), found)?,
+            }
         }
         let call = Call::to(&LIST_LEASES, &[]);
         let leases = pages_up_to(self.context, call, None, OBJECTS_MAX).await;

@@ -1,6 +1,7 @@
 //! The attributes of an instance, and when a plan replaces it. Only a replacement installs a machine again.
 
 use std::collections::BTreeSet;
+use std::net::Ipv4Addr;
 
 use muster_input::params::ssh_keys;
 use muster_model::{ClaimExpiry, HIDDEN};
@@ -72,7 +73,7 @@ pub fn attributes() -> Vec<Attribute> {
         got(
             "address",
             Type::Text,
-            "Its main address, or the last one that it had.",
+            "Its main address, or the last one that it had. It is IPv6 only if the machine has no IPv4 address.",
         ),
         got("addresses", Type::texts(), "All its addresses."),
     ]
@@ -248,12 +249,16 @@ pub fn with_claim(instance: &Value, claim: &Claim, machine: &ClaimedMachine) -> 
 
 fn with_machine(instance: &Value, claim_id: u64, machine: &ClaimedMachine) -> Value {
     let mut shown = json!(machine);
-    // A lease expires while its machine is off. Without the address, all that refers to it would be replaced.
-    for name in ["address", "addresses"]
-        .into_iter()
-        .filter(|_| machine.address.is_none())
-    {
-        shown[name] = instance.get(name).json();
+    let had_ipv4 = text(instance, "address").parse::<Ipv4Addr>().is_ok();
+    let address6 = machine.addresses6.first().filter(|_| !had_ipv4);
+    if let Some(address) = machine.address.as_ref().or(address6) {
+        shown["address"] = json!(address);
+        shown["addresses"] = json!([&machine.addresses[..], &machine.addresses6[..]].concat());
+    } else {
+        // A lease expires while its machine is off. Without the address, all that refers to it would be replaced.
+        for name in ["address", "addresses"] {
+            shown[name] = instance.get(name).json();
+        }
     }
     shown["claim_id"] = claim_id.into();
     shown["id"] = text(instance, "holder").into();
@@ -355,6 +360,23 @@ mod tests {
         let prior = with_machine(&created(), 7, &serde_json::from_value(leased).unwrap());
         assert_eq!(with_machine(&prior, 7, &ClaimedMachine::default()), prior);
         assert_eq!(text(&prior, "address"), "10.77.0.150");
+    }
+
+    #[test]
+    fn an_instance_has_an_ipv6_address_only_if_it_never_had_one_of_ipv4() {
+        let machine = |fields| serde_json::from_value::<ClaimedMachine>(fields).unwrap();
+        let (ipv4, ipv6) = ("10.77.0.150", "2001:db8::5054:ff:fe00:1");
+        let only_ipv6 = machine(json!({"addresses6": [ipv6]}));
+        assert_eq!(
+            text(&with_machine(&created(), 7, &only_ipv6), "address"),
+            ipv6
+        );
+
+        let both = machine(json!({"address": ipv4, "addresses": [ipv4], "addresses6": [ipv6]}));
+        let prior = with_machine(&created(), 7, &both);
+        assert_eq!(text(&prior, "address"), ipv4);
+        assert_eq!(prior.get("addresses").json(), json!([ipv4, ipv6]));
+        assert_eq!(with_machine(&prior, 7, &only_ipv6), prior);
     }
 
     #[test]

@@ -63,9 +63,10 @@ pub struct Objects {
 
 impl Objects {
     /// The kinds that are resources and data sources.
-    pub const KINDS: [ObjectKind; 4] = [
+    pub const KINDS: [ObjectKind; 5] = [
         ObjectKind::Machine,
         ObjectKind::Subnet,
+        ObjectKind::Subnet6,
         ObjectKind::Reservation,
         ObjectKind::Profile,
     ];

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use muster_input::{Draft, PASSWORD, required};
 use muster_storage::access::Rights;
 use muster_storage::model::{
-    Applied, LeaseState, Listed as _, Machine, Object, ObjectKind, SetName, Subnet, Task,
+    Applied, LeaseState, Listed as _, Machine, Object, ObjectKind, SetName, Subnet, Subnet6, Task,
 };
 use muster_storage::state::DryRunState;
 use muster_storage::{Command, Rejection, State};
@@ -100,8 +100,7 @@ impl<'a> Pruning<'a> {
             rights,
             &Command::Many(deletions.chain(leavings).collect()),
         )?;
-        let subnets: Vec<&Subnet> = prepared.objects.iter().filter_map(Subnet::of).collect();
-        let mut in_use = in_use(app, &own, &subnets).await?;
+        let mut in_use = in_use(app, &own, &prepared.objects).await?;
         if !visible::site(rights) {
             // The reasons tell of leases.
             in_use
@@ -133,7 +132,10 @@ impl<'a> Pruning<'a> {
             // These go before the writes, because a new object may take over their MAC or their network.
             let goes_first = match kind {
                 ObjectKind::Machine => !named.contains(&key),
-                kind => matches!(kind, ObjectKind::Reservation | ObjectKind::Subnet),
+                kind => matches!(
+                    kind,
+                    ObjectKind::Reservation | ObjectKind::Subnet | ObjectKind::Subnet6
+                ),
             };
             if let Some(reason) = in_use.remove(&(kind, key.clone())) {
                 pruning.prepared.items.push(kept(kind, key, reason));
@@ -268,8 +270,9 @@ fn why_shared(state: &State, applied: &Applied) -> Option<String> {
 async fn in_use(
     app: &App,
     objects: &BTreeSet<Key>,
-    new_subnets: &[&Subnet],
+    written: &[Object],
 ) -> Result<BTreeMap<Key, String>, Problem> {
+    let new_subnets: Vec<&Subnet> = written.iter().filter_map(Subnet::of).collect();
     let mut by_id = BTreeMap::new();
     let (mut found, mut cards) = (BTreeMap::new(), BTreeMap::new());
     app.cluster.read(|state| {
@@ -277,7 +280,10 @@ async fn in_use(
             .iter()
             .filter(|(kind, _)| *kind == ObjectKind::Machine)
         {
-            match state.why_in_use(*kind, key) {
+            match state
+                .why_in_use(*kind, key)
+                .or_else(|| why_addressed6(state, key))
+            {
                 Some(reason) => drop(found.insert(it.clone(), reason)),
                 None => cards.extend(
                     state
@@ -339,9 +345,44 @@ async fn in_use(
             needed.extend(reserved.chain(subnets).map(|key| (key, reason.clone())));
         }
     });
+    needed.extend(
+        app.cluster
+            .read(|state| needed_subnets6(state, &found, written)),
+    );
     found.extend(needed);
     found.extend(app.cluster.read(|state| others_in_use(state, objects)));
     Ok(found)
+}
+
+/// Renewals by DHCPv6 are not recorded, so a machine that has taken an address may still run.
+fn why_addressed6(state: &State, name: &str) -> Option<String> {
+    let address = *state.addresses6_of(state.get::<Machine>(name)?).first()?;
+    Some(format!(
+        "it may still use the address {address}; to delete it anyway, run `muster machines delete {name}`"
+    ))
+}
+
+/// The IPv6 subnets in which the machines that stay have addresses, unless a written subnet takes over the prefix.
+fn needed_subnets6(
+    state: &State,
+    staying: &BTreeMap<Key, String>,
+    written: &[Object],
+) -> BTreeMap<Key, String> {
+    let new_subnets = written.iter().filter_map(Subnet6::of);
+    let taken_over: BTreeSet<_> = new_subnets.map(|subnet| subnet.cidr).collect();
+    let mut needed = BTreeMap::new();
+    for machine in staying
+        .keys()
+        .filter_map(|(_, name)| state.get::<Machine>(name))
+    {
+        let addresses = state.addresses6_of(machine).into_iter();
+        let subnets = addresses.filter_map(|address| state.subnet6_with(address));
+        for subnet in subnets.filter(|subnet| !taken_over.contains(&subnet.cidr)) {
+            let reason = format!("machine `{}` stays and needs it", machine.name);
+            needed.insert((ObjectKind::Subnet6, subnet.name.clone()), reason);
+        }
+    }
+    needed
 }
 
 /// The declarations of purposes that machines have, the profiles with values that only jobs have stored, and the tasks
