@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::access::Access;
+use super::ipv6::{NodeIpv6, ServedSubnet6};
 use crate::backups::BackupFacts;
 use crate::dhcp::links::Links;
 
@@ -52,6 +53,9 @@ pub struct ClusterFacts {
     pub members: Vec<Member>,
     /// Subnets on which somebody is served.
     pub subnets: Vec<Subnet>,
+    /// IPv6 subnets on which somebody is served.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub subnets6: Vec<ServedSubnet6>,
     /// Objects that cannot be used.
     pub unavailable: Vec<Unavailable>,
     /// Objects that are used, and most likely not meant so.
@@ -203,6 +207,9 @@ pub struct Node {
     pub certificate_days: Option<i64>,
     /// Its links.
     pub links: Links,
+    /// Its IPv6 addresses and its DHCPv6 service. A node of 0.5.0 does not tell.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub ipv6: Option<NodeIpv6>,
     /// Where it cannot serve DNS, and why.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub dns_problems: Vec<String>,

@@ -14,6 +14,7 @@ mod dhcp;
 mod dns;
 mod hardware;
 mod health;
+mod ipv6;
 mod journal;
 mod loaders;
 mod machines;
@@ -32,14 +33,17 @@ pub fn judge(site: &Site) -> Vec<Finding> {
         findings.extend(backups::findings(site));
         findings.extend(service_addresses::findings(cluster));
         findings.extend(dns::of_cluster(cluster));
+        findings.extend(ipv6::findings(cluster, &site.nodes));
     }
     findings.extend(access::findings(&site.access));
     findings.extend(journal::findings(&site.access));
     findings.extend(machines::findings(&site.machines));
     findings.extend(hardware::findings(&site.machines));
     findings.extend(site.unheard.iter().map(node::unheard));
+    let cluster = site.cluster.as_ref();
+    let needs_ipv4 = cluster.is_some_and(|cluster| !cluster.subnets.is_empty());
     for node in &site.nodes {
-        findings.extend(node::findings(node));
+        findings.extend(node::findings(node, needs_ipv4));
     }
     findings.extend(clocks::findings(site));
     if let Some(cluster) = &site.cluster {

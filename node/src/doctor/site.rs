@@ -16,6 +16,7 @@ use super::facts::{
     Clock, ClusterFacts, ForeignCaller, Host, Incomplete, Kept, Member, Node, Site, Subnet,
     Unavailable, Unhealthy, Unheard,
 };
+use super::ipv6::{self, NodeIpv6};
 use super::{alerts, host};
 use crate::backups::Backups;
 use crate::boot::loaders::names;
@@ -85,6 +86,7 @@ impl Inspector {
             }),
             certificate_days: end.map(|end| days(now, end)),
             links: self.without_admitted_servers(links),
+            ipv6: Some(NodeIpv6::look(self.dhcp.interfaces(), self.dhcp6.status())),
             dns_problems: self.dns.problems(),
             dns_interfaces_absent: self.dns.absent_interfaces(),
             dead_forwarders,
@@ -199,6 +201,7 @@ impl Inspector {
                 .collect(),
             broken_paths: self.cluster.status().broken_paths,
             subnets: subnets(&self.cluster),
+            subnets6: self.cluster.read(|state| ipv6::served(state, TOLD_MAX)),
             unavailable,
             doubtful,
             incomplete: incomplete(&self.cluster),
@@ -323,12 +326,18 @@ fn each(cluster: &Cluster, kind: ObjectKind, mut look: impl FnMut(&State, &Objec
 /// Names of the loaders from the loader directory that machines, profiles and subnets use.
 fn chosen_loaders(cluster: &Cluster) -> BTreeSet<String> {
     let mut chosen = BTreeSet::new();
-    for kind in [ObjectKind::Machine, ObjectKind::Profile, ObjectKind::Subnet] {
+    for kind in [
+        ObjectKind::Machine,
+        ObjectKind::Profile,
+        ObjectKind::Subnet,
+        ObjectKind::Subnet6,
+    ] {
         each(cluster, kind, |_, object| {
             let loaders = match object {
                 Object::Machine(machine) => &machine.loaders,
                 Object::Profile(profile) => &profile.loaders,
                 Object::Subnet(subnet) => &subnet.loaders,
+                Object::Subnet6(subnet) => &subnet.loaders,
                 _ => return,
             };
             let names = loaders.iter().map(|(_, loader)| loader.as_str());

@@ -5,6 +5,8 @@ use std::path::Path;
 
 use muster_config::ServeOptions;
 use muster_node::dhcp::links::links;
+use muster_node::dhcp6;
+use muster_node::doctor::ipv6::NodeIpv6;
 use muster_node::doctor::{Node, Site, host, judge};
 use muster_node::serve;
 use muster_types::cluster::{Finding, Severity};
@@ -43,10 +45,11 @@ fn this_node(dir: &Path, options: &ServeOptions, running: bool) -> Node {
     }
     // If the setting is wrong, `settings_problems` says so.
     let wanted = serve::interfaces(&options.dhcp_interfaces).ok();
-    let links = wanted.and_then(|wanted| links(&wanted).ok());
+    let links = wanted.as_ref().and_then(|wanted| links(wanted).ok());
     Node {
         name: options.node_name.clone().unwrap_or_default(),
         links: links.unwrap_or_default(),
+        ipv6: wanted.map(|wanted| NodeIpv6::look(&wanted, dhcp6::Status::default())),
         host,
         ..Node::default()
     }

@@ -242,6 +242,10 @@ fn alerts(cluster: &ClusterFacts) -> Vec<Finding> {
                 "a device uses an address that no node gave it; the address is quarantined",
                 "find the device, and give it a reservation or an address outside the pools",
             ),
+            "address_declined" => (
+                "a DHCPv6 client has found its address in use; it gets no other one, because the address follows from its MAC",
+                "look for a second NIC with that MAC, or a host that was given the address by hand",
+            ),
             "minority" => (
                 "the node had no quorum; until it had one again, it gave no new leases and wrote nothing",
                 "find out what was wrong with the network or the other nodes at that time",

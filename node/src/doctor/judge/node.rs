@@ -19,8 +19,8 @@ const RELAY_QUIET_SECS: u64 = 600;
 /// Another DHCP server shows only when a client accepts its offer, so it counts for longer.
 const INTRUDER_QUIET_SECS: u64 = 3600;
 
-/// All findings about one node.
-pub fn findings(node: &Node) -> Vec<Finding> {
+/// All findings about one node. `needs_ipv4` says whether the site serves an IPv4 subnet.
+pub fn findings(node: &Node, needs_ipv4: bool) -> Vec<Finding> {
     let mut findings = Vec::new();
     findings.extend(certificate(node));
     findings.extend(disk(&node.host));
@@ -29,6 +29,7 @@ pub fn findings(node: &Node) -> Vec<Finding> {
     findings.extend(ports(&node.host));
     findings.extend(loaders::findings(&node.host));
     findings.extend(files(&node.host));
+    findings.extend(interfaces(node, needs_ipv4));
     findings.extend(links(node));
     findings.extend(dns::of_node(node));
     for finding in &mut findings {
@@ -172,10 +173,17 @@ fn files(host: &Host) -> Option<Finding> {
     ))
 }
 
-fn links(node: &Node) -> Vec<Finding> {
-    let links = &node.links;
+/// An interface needs no IPv4 address if it has one of IPv6, and either the site has no IPv4 subnet, or DHCPv6 is served
+/// there and DHCPv4 on another interface.
+fn interfaces(node: &Node, needs_ipv4: bool) -> Vec<Finding> {
+    let (links, ipv6) = (&node.links, node.ipv6.clone().unwrap_or_default());
+    let is_for_ipv6 = |name: &String| {
+        let serves_dhcp6 = ipv6.dhcp6.links.iter().any(|link| link.name == *name);
+        !needs_ipv4 && ipv6.interfaces.contains(name)
+            || serves_dhcp6 && !links.interfaces.is_empty()
+    };
     let mut findings = Vec::new();
-    for name in &links.absent {
+    for name in links.absent.iter().filter(|name| !is_for_ipv6(name)) {
         findings.push(found(
             Severity::Error,
             "interfaces",
@@ -184,7 +192,8 @@ fn links(node: &Node) -> Vec<Finding> {
             "see `ip addr`; correct --dhcp-interfaces if the interface has another name now",
         ));
     }
-    if links.serves && links.interfaces.is_empty() && links.absent.is_empty() {
+    let is_ipv6_enough = !needs_ipv4 && !ipv6.addresses.is_empty();
+    if links.serves && links.interfaces.is_empty() && links.absent.is_empty() && !is_ipv6_enough {
         findings.push(found(
             Severity::Error,
             "interfaces",
@@ -193,6 +202,12 @@ fn links(node: &Node) -> Vec<Finding> {
             "see `ip addr`, and bring an interface up",
         ));
     }
+    findings
+}
+
+fn links(node: &Node) -> Vec<Finding> {
+    let links = &node.links;
+    let mut findings = Vec::new();
     for relay in links.relays.iter().filter(|relay| relay.subnet.is_none()) {
         findings.push(found(
             Severity::Warning,

@@ -1,4 +1,5 @@
 mod health;
+mod ipv6;
 
 use std::net::Ipv4Addr;
 
