@@ -25,6 +25,7 @@ fn join(world: &mut World, address: Ipv4Addr, cards: &[u8]) {
         key_hash: Sha256([0; 32]),
         identifiers: vec![address],
         macs: cards.iter().copied().map(mac_of).collect(),
+        addresses6: Vec::new(),
     };
     let join = Command::AddMember {
         member: Box::new(member),
