@@ -145,7 +145,7 @@ const INSTALLER: &str = "\
 kind: bootenv
 name: deb
 kernel: deb/vmlinuz
-kernel_args: 'token={{ machine.token }} own={{ ipv6.address | default(value=\"none\") }}'
+kernel_args: 'token={{ machine.token }} {% if ipv6 is defined %}own={{ ipv6.address }}{% endif %}'
 installs: true
 ";
 
