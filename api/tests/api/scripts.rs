@@ -106,11 +106,15 @@ async fn true_mistakes_are_refused_also_after_a_made_up_value() {
 }
 
 #[tokio::test]
-async fn a_mistake_in_a_shared_template_is_named_once() {
+async fn mistakes_in_scripts_come_first_and_those_of_a_shared_template_only_once() {
     let api = site().await;
     let shared = r#"{% set file = artifact(path="gone") %}"#;
     let include = r#"{% include "shared" %}"#;
-    let steps = ["look", "validate", "align"].map(|name| json!({"task": name}));
+    let steps = json!([
+        {"task": "look"},
+        {"task": "validate"},
+        {"task": "align", "delegate_to": "role=king"},
+    ]);
     let objects = json!([
         {"kind": "template", "name": "shared", "contents": shared},
         {"kind": "task", "name": "look", "script": r#"{{ throw(message="unknown role") }}"#},
@@ -122,11 +126,12 @@ async fn a_mistake_in_a_shared_template_is_named_once() {
     let order = json!({"run": "w", "machines": ["m1", "m2"]});
     let refusal = api.post(DRY_RUN, &order).await.expect(409).json();
     let lines: Vec<_> = refusal["detail"].as_str().unwrap().lines().collect();
-    let [_, role, artifact] = lines.as_slice() else {
+    let [_, role, artifact, delegate] = lines.as_slice() else {
         panic!("{lines:#?}");
     };
     assert!(role.contains("unknown role"), "{role}");
     assert!(artifact.contains("m1, m2: task `validate`"), "{artifact}");
+    assert!(delegate.contains("no machine fits"), "{delegate}");
 }
 
 #[tokio::test]

@@ -70,9 +70,10 @@ pub async fn place(
         app.cluster
             .read(|state| tokens::check(caller.rights(), state, &plan.job))?;
         let mut doubts = Doubts::new();
-        preview = trial::try_scripts(&app, &caller, &keyring, &mut plan, &mut doubts).await?;
+        let errors;
+        (preview, errors) = trial::try_scripts(&app, &caller, &keyring, &plan, &mut doubts).await?;
         trial::try_bootenvs(&app, &caller, &mut plan, &mut doubts).await?;
-        plan.refusal()
+        trial::refusal(&mut plan, errors)
             .map_or(Ok(()), |why| Err(Problem::new(Code::Conflict, why)))?;
         warnings = app
             .cluster

@@ -29,6 +29,9 @@ const NO_PROXY: &str = "no-proxy";
 /// What may be a mistake, each with a machine that it was seen for.
 pub type Doubts = BTreeMap<String, String>;
 
+/// Why scripts do not render, each with the machines that it is about.
+pub type ScriptErrors = BTreeMap<String, Vec<String>>;
+
 /// One script of one machine.
 struct Wanted<'a> {
     /// It stands at the step of the script.
@@ -37,16 +40,16 @@ struct Wanted<'a> {
     task: &'a Task,
 }
 
-/// Renders the scripts of some machines, and adds those that fail to the obstacles of the plan. A step with `one` is
+/// Renders the scripts of some machines, and returns them with the errors of those that fail. A step with `one` is
 /// offered to the machines by name, so it is only a doubt if it fails for a machine behind one for which it renders.
 /// A mistake in a template that many tasks include is named only for the first, so that it buries no other mistake.
 pub async fn try_scripts(
     app: &App,
     caller: &Caller,
     keyring: &Keyring,
-    plan: &mut Plan,
+    plan: &Plan,
     doubts: &mut Doubts,
-) -> Result<Vec<Preview>, Problem> {
+) -> Result<(Vec<Preview>, ScriptErrors), Problem> {
     let (job, runs) = (&plan.job, plan.runs.as_slice());
     let is_shown = caller.dry_run.is_some();
     let chosen = app.cluster.read(|state| chosen(state, job, runs, is_shown));
@@ -63,7 +66,7 @@ pub async fn try_scripts(
         }
     }
     let mut scripts = BTreeMap::new();
-    let mut reported = BTreeSet::new();
+    let (mut errors, mut reported) = (ScriptErrors::new(), BTreeSet::new());
     for piece in wanted.chunks(TRIED_AT_ONCE) {
         let results = render(app, caller, keyring, (job, runs), piece).await?;
         for (Wanted { run, task, .. }, result) in piece.iter().zip(results) {
@@ -91,7 +94,7 @@ pub async fn try_scripts(
                     } else if problem.template.is_none()
                         || reported.insert((run.machine, problem.to_string()))
                     {
-                        add_once(plan.obstacles.entry(why).or_default(), &run.name);
+                        add_once(errors.entry(why).or_default(), &run.name);
                     }
                 }
             }
@@ -108,7 +111,19 @@ pub async fn try_scripts(
             steps: steps.collect(),
         }
     };
-    Ok(chosen.iter().map(preview).collect())
+    Ok((chosen.iter().map(preview).collect(), errors))
+}
+
+/// All that blocks an order, in one text. The errors of scripts come first, because a script can name the cause of the
+/// other obstacles, such as a wrong label.
+pub fn refusal(plan: &mut Plan, errors: ScriptErrors) -> Option<String> {
+    let others = plan.refusal();
+    plan.obstacles = errors;
+    let Some(first) = plan.refusal() else {
+        return others;
+    };
+    let without_heading = others.iter().flat_map(|text| text.lines().skip(1));
+    Some(without_heading.fold(first, |text, line| text + "\n" + line))
 }
 
 async fn render(
