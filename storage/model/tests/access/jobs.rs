@@ -16,6 +16,7 @@ fn site() -> Site {
     site.run(put("template", json!({"name": "outer", "contents": "{% include \"inner\" %}"})));
     site.run(put("task", json!({"name": "hello", "script": "{% include \"outer\" %}"})));
     site.run(put("task", json!({"name": "reads", "script": "true", "profile": "state"})));
+    site.run(put("task", json!({"name": "locks", "script": "true", "profile": "state", "locks_profile": true})));
     site.run(put("task", json!({"name": "keeps", "script": "true", "profile": "state", "keeps": ["a"]})));
     for (name, step) in [
         ("there", json!({"task": "hello", "delegate_to": "m2"})),
@@ -69,6 +70,8 @@ fn running_and_writing_tasks_need_rights_of_their_own() {
         ("run machines rack=r1; read machines; use *", run("there"), "`run` on machines/m2"),
         (runner, run("reads"), "allowed"),
         ("run machines; use tasks", run("reads"), "`use` on profiles/state"),
+        (runner, run("locks"), "allowed"),
+        ("run machines; use tasks", run("locks"), "`use` on profiles/state"),
         (runner, run("keeps"), "`write` on `params` of profiles/state"),
         ("run machines; use *; write profiles", run("keeps"), "allowed"),
         (runner, invite(), "allowed"),

@@ -100,15 +100,15 @@ impl Check<'_> {
     fn steps<'r>(&self, job: &Job, runs: impl Iterator<Item = &'r Run>) -> Result<(), Denied> {
         self.named_in(job)?;
         let mut lists = BTreeSet::new();
-        // For each profile, whether a task locks it or keeps something in it.
+        // For each profile, whether a task keeps something in it.
         let mut profiles = BTreeMap::<&str, bool>::new();
         for run in runs {
             self.steps_of(job, run)?;
             for (step, _) in job.steps_of(run) {
                 lists.extend(run.delegates.get(&step));
                 if let Some(profile) = run.profile(step) {
-                    let writes = |task: &Task| task.locks_profile || task.kept().next().is_some();
-                    *profiles.entry(profile).or_default() |= job.task(step).is_some_and(writes);
+                    let keeps = |task: &Task| task.kept().next().is_some();
+                    *profiles.entry(profile).or_default() |= job.task(step).is_some_and(keeps);
                 }
             }
         }
@@ -124,13 +124,14 @@ impl Check<'_> {
         }
         profiles
             .into_iter()
-            .try_for_each(|(name, writes)| self.profile_of_task(name, writes))
+            .try_for_each(|(name, keeps)| self.profile_of_task(name, keeps))
     }
 
-    /// A script sees the secrets of its profile, as one on a machine with that profile does.
-    fn profile_of_task(&self, name: &str, writes: bool) -> Result<(), Denied> {
+    /// A script sees the secrets of its profile, as one on a machine with that profile does. A lock changes nothing in
+    /// the profile, so it needs no further permission.
+    fn profile_of_task(&self, name: &str, keeps: bool) -> Result<(), Denied> {
         self.names(&Reference::needed(ObjectKind::Profile, name))?;
-        if !writes {
+        if !keeps {
             return Ok(());
         }
         let target = Target::named(ObjectKind::Profile, name).field("params");
