@@ -50,30 +50,59 @@ fn first(texts: impl IntoIterator<Item = String>) -> String {
         .unwrap_or_default()
 }
 
+/// The value in the first line `NAME: VALUE` of a text.
+fn field(all: &str, name: &str) -> String {
+    let mut lines = all.lines().filter_map(|line| line.split_once(':'));
+    let line = lines.find(|(key, _)| key.trim() == name);
+    line.map(|(_, value)| value.trim().to_owned())
+        .unwrap_or_default()
+}
+
+/// The most specific of the names `MANUFACTURER,MODEL` of a node in a device tree (Devicetree Specification §2.3.1).
+fn compatible(node: &Path) -> String {
+    let names = text(node.join("compatible"));
+    names.split('\0').next().unwrap_or_default().to_owned()
+}
+
+fn tree_vendor(root: &Path) -> String {
+    let board = compatible(&root.join("proc/device-tree"));
+    let (vendor, _) = board.split_once(',').unwrap_or_default();
+    vendor.to_owned()
+}
+
+/// On arm64 the kernel has no name for the processor, only its numbers. SMBIOS or the device tree may have one.
+fn processor(root: &Path) -> String {
+    let cpuinfo = text(root.join("proc/cpuinfo"));
+    let in_smbios = tables(root, 4).map(|table| string(&table, 0x10));
+    let nodes = entries(root.join("proc/device-tree/cpus"));
+    let cpus = nodes.iter().filter(|node| name(node).starts_with("cpu@"));
+    let [implementer, part] = ["CPU implementer", "CPU part"].map(|key| field(&cpuinfo, key));
+    let numbers = (!part.is_empty()).then(|| format!("implementer {implementer}, part {part}"));
+    first(
+        std::iter::once(field(&cpuinfo, "model name"))
+            .chain(in_smbios)
+            .chain(cpus.map(|node| compatible(node)))
+            .chain(numbers),
+    )
+}
+
 pub fn read(root: &Path) -> Hardware {
     let dmi = |file| text(root.join("sys/class/dmi/id").join(file));
     let tree = |file| text(root.join("proc/device-tree").join(file));
-    let field = |file, name| {
-        let all = text(root.join(file));
-        let line = all
-            .lines()
-            .filter_map(|it| it.split_once(':'))
-            .find(|(it, _)| it.trim() == name);
-        line.map(|(_, value)| value.trim().to_owned())
-            .unwrap_or_default()
-    };
+    // In a device tree, the numbers of the cores begin anew in each cluster.
     let place = |cpu: &PathBuf| {
-        ["physical_package_id", "core_id"].map(|it| text(cpu.join("topology").join(it)))
+        ["physical_package_id", "cluster_id", "core_id"]
+            .map(|it| text(cpu.join("topology").join(it)))
     };
     let threads = Vec::from_iter(
         entries(root.join("sys/devices/system/cpu"))
             .iter()
             .map(place)
-            .filter(|[it, _]| !it.is_empty()),
+            .filter(|[socket, ..]| !socket.is_empty()),
     );
     let modules = Vec::from_iter(tables(root, 17).filter_map(|it| module(&it)));
     // The kernel keeps a part of the memory for itself, so the sum of the modules comes first.
-    let seen_mb = field("proc/meminfo", "MemTotal")
+    let seen_mb = field(&text(root.join("proc/meminfo")), "MemTotal")
         .trim_end_matches(" kB")
         .parse()
         .unwrap_or(0_u64)
@@ -85,7 +114,7 @@ pub fn read(root: &Path) -> Hardware {
         .max(seen_mb);
     let (bmc_address, bmc_mac) = controller::read(root).unwrap_or_default();
     let mut hardware = Hardware {
-        vendor: dmi("sys_vendor"),
+        vendor: first([dmi("sys_vendor"), tree_vendor(root)]),
         model: first([dmi("product_name"), tree("model")]),
         serial: first(
             [
@@ -98,12 +127,8 @@ pub fn read(root: &Path) -> Hardware {
         board_serial: dmi("board_serial"),
         uuid: dmi("product_uuid"),
         arch: std::env::consts::ARCH.replace("aarch64", "arm64"),
-        processor: first(
-            [field("proc/cpuinfo", "model name")]
-                .into_iter()
-                .chain(tables(root, 4).map(|it| string(&it, 0x10))),
-        ),
-        sockets: BTreeSet::from_iter(threads.iter().map(|[socket, _]| socket)).len() as u32,
+        processor: processor(root),
+        sockets: BTreeSet::from_iter(threads.iter().map(|[socket, ..]| socket)).len() as u32,
         cores: BTreeSet::from_iter(&threads).len() as u32,
         threads: threads.len() as u32,
         memory_gb: (memory_mb + 512) >> 10,

@@ -150,3 +150,36 @@ fn disks_behind_a_network_or_usb_are_known() {
         (6, vec!["nvme0n1", "sda"])
     );
 }
+
+#[test]
+fn an_arm64_machine_without_smbios_is_described() {
+    let root = tempfile::tempdir().unwrap();
+    let root = root.path();
+    let cpuinfo = "processor\t: 0\nBogoMIPS\t: 48.00\nCPU implementer\t: 0x41\nCPU part\t: 0xd03\n";
+    put(root, "proc/cpuinfo", cpuinfo);
+    for (cpu, [cluster, core]) in [["0", "0"], ["0", "1"], ["1", "0"]].iter().enumerate() {
+        let folder = format!("sys/devices/system/cpu/cpu{cpu}/topology");
+        put(root, &format!("{folder}/physical_package_id"), "0");
+        put(root, &format!("{folder}/cluster_id"), cluster);
+        put(root, &format!("{folder}/core_id"), core);
+    }
+    let hardware = super::read(root);
+    assert_eq!(hardware.processor, "implementer 0x41, part 0xd03");
+    assert_eq!((hardware.sockets, hardware.cores), (1, 3));
+
+    for (file, text) in [
+        ("compatible", "pine64,rockpro64\0rockchip,rk3399\0"),
+        ("model", "Pine64 RockPro64\0"),
+        ("serial-number", "c3d9b8674f4b94f6\0"),
+        ("cpus/cache/compatible", "cache\0"),
+        ("cpus/cpu@0/compatible", "arm,cortex-a53\0arm,armv8\0"),
+    ] {
+        put(root, &format!("proc/device-tree/{file}"), text);
+    }
+    let hardware = super::read(root);
+    assert_eq!(
+        [hardware.vendor, hardware.model, hardware.processor],
+        ["pine64", "Pine64 RockPro64", "arm,cortex-a53"]
+    );
+    assert!(hardware.serial.eq_ignore_ascii_case("c3d9b8674f4b94f6"));
+}
