@@ -18,17 +18,55 @@ pub fn node_urls(state: &State, client: Option<IpAddr>) -> Vec<String> {
     sockets.map(|it| format!("https://{it}")).collect()
 }
 
-/// One line for `sh` that ends with the agent's `verb`. It has no single quote. None if the cluster has no agent for the
-/// architecture of the machine.
+/// Whether the cluster has the agent for this architecture.
+pub fn exists(state: &State, arch: Arch) -> bool {
+    state.artifact(&Agents::program(arch)).is_some()
+}
+
+/// The command that gives the cluster the agent for this architecture.
+pub fn upload_command(arch: Arch) -> &'static str {
+    match arch {
+        Arch::X86_64 => "muster agent upload",
+        Arch::Arm64 => "muster agent upload --arch arm64",
+    }
+}
+
+/// Shell code that sets `a` and `d` to the path and the digest of the agent that can run there. The machine chooses,
+/// because the cluster does not know the architecture of one that has never booted from the network.
+fn choice(state: &State) -> String {
+    let branch = |arch| {
+        let name = match arch {
+            Arch::X86_64 => "x86_64",
+            Arch::Arm64 => "aarch64",
+        };
+        let action = match state.artifact(&Agents::program(arch)) {
+            Some(program) => format!("a={} d={}", program.path, program.sha256),
+            None => format!(
+                "echo \"muster: the cluster has no agent for {arch}; run: {}\" >&2; exit 1",
+                upload_command(arch)
+            ),
+        };
+        format!("{name}) {action};; ")
+    };
+    format!(
+        "case $(uname -m) in {}*) echo \"muster: there is no agent for $(uname -m)\" >&2; exit 1;; esac",
+        Arch::ALL.map(branch).concat()
+    )
+}
+
+/// One line for `sh` that ends with the agent's `verb`. It has no single quote. None if the cluster has no agent for
+/// `arch`, or none at all if that is not known.
 pub fn command(
     state: &State,
-    machine: &Machine,
+    (machine, arch): (&Machine, Option<Arch>),
     nodes: &[NodeView],
     token: &str,
     verb: &str,
 ) -> Option<String> {
-    let path = Agents::program(state.arch_of(Some(machine)).unwrap_or(Arch::X86_64));
-    let sha256 = state.artifact(&path)?.sha256;
+    let fits = |other| arch.is_none_or(|own| own == other) && exists(state, other);
+    if !Arch::ALL.into_iter().any(fits) {
+        return None;
+    }
     let ca = muster_storage::journal::digest(state.cluster()?.ca_pem.as_bytes());
     let sockets = Vec::from_iter(
         nodes
@@ -37,10 +75,11 @@ pub fn command(
     );
     let tls = Vec::from_iter(nodes.iter().filter_map(|it| it.https_url(state)));
     Some(format!(
-        "f=$(mktemp /usr/local/sbin/.muster-agent.XXXXXX 2>/dev/null || mktemp); {FETCH}; ok() {{ sha256sum \"$f\" | grep -q ^{sha256}; }}; \
-         for n in \"{}\"; do h=${{n%:*}} p=${{n##*:}}; get \"http://$n/artifacts/{path}?sha256={sha256}\" 2>/dev/null; ok && break; done; \
+        "{}; f=$(mktemp /usr/local/sbin/.muster-agent.XXXXXX 2>/dev/null || mktemp); {FETCH}; ok() {{ sha256sum \"$f\" | grep -q ^$d; }}; \
+         for n in \"{}\"; do h=${{n%:*}} p=${{n##*:}}; get \"http://$n/artifacts/$a?sha256=$d\" 2>/dev/null; ok && break; done; \
          ok || {{ rm -f \"$f\"; echo \"muster: no node has sent the agent\" >&2; exit 1; }}; chmod 700 \"$f\"; \
          MUSTER_NODES={} MUSTER_CA_SHA256={ca} MUSTER_MACHINE={} MUSTER_TOKEN=\"{token}\" \"$f\" {verb}; s=$?; rm -f \"$f\"; exit $s",
+        choice(state),
         sockets.join("\" \""),
         tls.join(","),
         machine.uuid,

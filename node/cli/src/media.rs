@@ -1,6 +1,7 @@
 //! `muster media`: brings ISOs and boot files into the cluster. All that it knows of systems is data in their content.
 
 mod add;
+mod agent_file;
 mod apt;
 mod archive;
 mod build;
@@ -28,7 +29,7 @@ use muster_types::objects::GET_OBJECT;
 use super::resource::{ListOptions, Mode};
 use super::{Context, Error};
 
-pub use build::agent;
+pub use agent_file::AgentFile;
 pub use check::before_install;
 pub use rules::built_in_systems;
 

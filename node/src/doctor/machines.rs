@@ -2,8 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use muster_render::agent;
 use muster_storage::model::{
-    BmcCause, DiscoveryRule, HealthLevel, JobPhase, Machine, PoolPhase, Subnet,
+    Arch, BmcCause, DiscoveryRule, HealthLevel, JobPhase, Machine, PoolPhase, Subnet,
 };
 use muster_storage::state::{Budget, DISCOVERY, PendingAction};
 use muster_storage::{State, Timestamp};
@@ -27,6 +28,8 @@ pub struct Machines {
     pub mixed_firmware: Vec<(String, String, usize)>,
     /// The subnets with discovery, if nothing is there to boot.
     pub without_medium: Vec<String>,
+    /// The machines of each architecture that has no agent, if another one has.
+    pub without_agent: BTreeMap<Arch, Vec<String>>,
     /// Whether there are rules, and no subnet has discovery.
     pub has_idle_rules: bool,
     /// How many machines are on the list of discovered ones.
@@ -96,6 +99,23 @@ fn mixed_firmware(state: &State) -> Vec<(String, String, usize)> {
         .collect()
 }
 
+fn without_agent(state: &State) -> BTreeMap<Arch, Vec<String>> {
+    let mut lacking = BTreeMap::<_, Vec<String>>::new();
+    let (present, absent): (Vec<_>, Vec<_>) =
+        (Arch::ALL.into_iter()).partition(|arch| agent::exists(state, *arch));
+    if present.is_empty() {
+        return lacking;
+    }
+    for machine in state.all::<Machine>() {
+        if let Some(arch) = state.arch_of(Some(machine))
+            && absent.contains(&arch)
+        {
+            lacking.entry(arch).or_default().push(machine.name.clone());
+        }
+    }
+    lacking
+}
+
 fn set_aside(state: &State) -> Vec<(String, String)> {
     let all = state.all_pooled().filter(|pooled| pooled.is_set_aside());
     let named = all.filter_map(|pooled| {
@@ -161,6 +181,7 @@ impl Machines {
                 .filter(|(_, it)| it.phase == JobPhase::Paused)
                 .map(|(job, it)| (job.id, it.why.clone()))
                 .collect(),
+            without_agent: without_agent(state),
             set_aside: set_aside(state),
             faulty: faulty(state),
             mixed_firmware: mixed_firmware(state),

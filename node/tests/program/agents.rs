@@ -1,5 +1,6 @@
 //! What a node gives an agent, and what it takes from one. curl plays the agent.
 
+mod architectures;
 mod files;
 
 use std::fs;

@@ -217,6 +217,11 @@ impl Systems {
         Ok(Self(all))
     }
 
+    /// Only what this program brings.
+    pub fn built_in() -> Result<Self, Refusal> {
+        Self::with_built_in(Vec::new())
+    }
+
     pub fn content(&self, name: &str) -> Option<&Content> {
         self.0.iter().find(|it| it.name == name)
     }
@@ -255,6 +260,12 @@ impl Systems {
     pub fn rules_on(&self, system: &str, arch: Arch) -> Result<Rules, Refusal> {
         let found = self.rules(system)?.into_iter().find(|it| it.arch == arch);
         found.ok_or_else(|| {
+            let newest = Self::built_in().and_then(|built_in| built_in.rules(system));
+            if newest.is_ok_and(|all| all.iter().any(|rules| rules.arch == arch)) {
+                return Refusal::Usage(format!(
+                    "the site's version of content pack `{system}` has nothing for {arch}; run `muster content upgrade`"
+                ));
+            }
             Refusal::Usage(format!(
                 "`{system}` is not available for {arch}; give another --arch"
             ))
@@ -328,7 +339,7 @@ impl Systems {
 
 /// The names of the systems in this program.
 pub fn built_in_systems() -> Option<Vec<String>> {
-    let systems = Systems::with_built_in(Vec::new()).ok()?;
+    let systems = Systems::built_in().ok()?;
     Some(systems.names().into_iter().map(str::to_owned).collect())
 }
 

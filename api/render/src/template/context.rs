@@ -116,7 +116,7 @@ pub struct RenderContext<'a> {
     pub nodes: Vec<NodeView>,
     /// The machine's token, in what is for the machine alone.
     pub token: Option<String>,
-    /// The address from which the machine asks. None if somebody else asks for it.
+    /// The address from which the machine asks for a boot script or a file.
     pub client: Option<IpAddr>,
 }
 
@@ -170,7 +170,8 @@ impl RenderContext<'_> {
                 .token
                 .as_deref()
                 .unwrap_or(crate::machine_token::HIDDEN);
-            let command = |verb| crate::agent::command(state, machine, &self.nodes, token, verb);
+            let command =
+                |verb| crate::agent::command(state, (machine, arch), &self.nodes, token, verb);
             if let Some((install, start)) = command("install --later").zip(command("start")) {
                 variables.insert(
                     "agent".to_owned(),

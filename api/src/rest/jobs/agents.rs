@@ -3,6 +3,7 @@
 use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
+use muster_render::agent;
 use muster_render::template::nodes_for;
 use muster_storage::access::{Target, Verb};
 use muster_storage::command::JobCommand;
@@ -61,12 +62,15 @@ async fn invite(
         caller
             .rights()
             .require(Verb::Run, &Target::machine(machine))?;
-        let command =
-            muster_render::agent::command(state, machine, &nodes, "$MUSTER_TOKEN", "install");
+        let arch = state.arch_of(Some(machine));
+        let command = agent::command(state, (machine, arch), &nodes, "$MUSTER_TOKEN", "install");
         let lacking = || {
             Problem::new(
                 Code::Conflict,
-                "the cluster has no agent for this machine yet; run `muster agent upload`, or ask an administrator to",
+                format!(
+                    "the cluster has no agent for this machine yet; run `{}`, or ask an administrator to",
+                    agent::upload_command(arch.unwrap_or_default())
+                ),
             )
         };
         Ok::<_, Problem>((machine.uuid, command.ok_or_else(lacking)?))

@@ -1,6 +1,6 @@
 //! `muster agent`, and `muster machines enroll`.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
 use muster_client::{Call, Error as ClientError};
@@ -11,20 +11,23 @@ use muster_types::limits::PAGE_MAX;
 use muster_types::liveness::AGENT;
 use muster_types::values::to_json;
 
+use crate::media::AgentFile;
 use crate::requests::pages;
 use crate::resource::{Selector, search, stored, upload};
-use crate::{Context, Error, media, older_nodes};
+use crate::{Context, Error, older_nodes};
+
+const HOW_TO_NAME: &str = "run: muster agent upload";
 
 /// What can be done with agents.
 #[derive(Debug, Subcommand)]
 pub enum AgentVerb {
-    /// Give the cluster a build of the agent. All agents replace themselves with it, between jobs.
+    /// Give the cluster a build of the agent. All agents of its architecture replace themselves with it, between jobs.
     Upload {
         /// The program [default: the one that came with this `muster`].
         file: Option<PathBuf>,
-        /// The architecture that it is built for.
-        #[arg(long, value_name = "NAME", default_value_t)]
-        arch: Arch,
+        /// The architecture that it is built for: x86_64 or arm64 [default: that of the file, or x86_64].
+        #[arg(long, value_name = "NAME")]
+        arch: Option<Arch>,
     },
     /// List the machines that have an agent: whether it lives, and when it was last heard.
     ///
@@ -53,10 +56,11 @@ pub struct EnrollOptions {
 pub async fn run(context: &Context, verb: AgentVerb) -> Result<(), Error> {
     match verb {
         AgentVerb::Upload { file, arch } => {
-            send(context, file.as_deref(), arch).await?;
+            let agent = AgentFile::find(file.as_deref(), arch, HOW_TO_NAME)?;
+            send(context, &agent).await?;
             context
                 .printer
-                .done(&format!("the nodes serve this agent for {arch}"))
+                .done(&format!("the nodes serve this agent for {}", agent.arch))
         }
         AgentVerb::List(selector) => list(context, &selector).await,
         AgentVerb::Get { machine } => context.printer.object(
@@ -138,43 +142,34 @@ pub async fn enroll(
     context.printer.text(&format!("{}\n", invitation.command))
 }
 
-/// Uploads the agent, if the cluster lacks it and the user may. Returns whether it did.
+/// Uploads the agents of this host that the cluster lacks, if the user may. Returns whether there was one.
 async fn provide(context: &Context) -> Result<bool, Error> {
-    let path = Agents::program(Arch::X86_64);
-    let sent = match stored::find(context, &["artifacts", &path]).await {
-        Ok(None) if media::agent(None).is_some() => send(context, None, Arch::X86_64).await,
-        Ok(_) => return Ok(false),
-        Err(error) => Err(error),
-    };
-    match sent {
-        Err(Error::Api(ClientError::Problem { status: 403, .. })) => Ok(false),
-        sent => sent.map(|()| true),
+    let mut is_provided = false;
+    for arch in Arch::ALL {
+        let Ok(agent) = AgentFile::find(None, Some(arch), HOW_TO_NAME) else {
+            continue;
+        };
+        let sent = match stored::find(context, &["artifacts", &Agents::program(arch)]).await {
+            Ok(None) => send(context, &agent).await,
+            Ok(Some(_)) => continue,
+            Err(error) => Err(error),
+        };
+        match sent {
+            Err(Error::Api(ClientError::Problem { status: 403, .. })) => continue,
+            sent => sent?,
+        }
+        is_provided = true;
     }
+    Ok(is_provided)
 }
 
-async fn send(context: &Context, file: Option<&Path>, arch: Arch) -> Result<(), Error> {
-    let missing = || {
-        Error::Usage("the agent is not there; run `make agent` in a clone of Muster, then `muster agent upload target/bin/muster-agent`".to_owned())
-    };
-    let (file, path) = (
-        media::agent(file).ok_or_else(missing)?,
-        Agents::program(arch),
-    );
-    // The magic number of ELF, and its field `e_machine`.
-    let machine = if arch == Arch::Arm64 { 183 } else { 62 };
-    if !std::fs::read(&file)
-        .is_ok_and(|it| it.starts_with(b"\x7fELF") && it.get(18) == Some(&machine))
-    {
-        return Err(Error::Usage(format!(
-            "{} is no Linux program for {arch}",
-            file.display()
-        )));
-    }
-    let (size, sha256) = upload::measure(&file, &path, None)?;
+async fn send(context: &Context, agent: &AgentFile) -> Result<(), Error> {
+    let path = Agents::program(agent.arch);
+    let (size, sha256) = upload::measure(&agent.path, &path, None)?;
     upload::send(
         context,
         &muster_client::Upload {
-            file: &file,
+            file: &agent.path,
             path: &path,
             sha256,
             size,

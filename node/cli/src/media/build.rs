@@ -10,6 +10,7 @@ use std::process::{Command, Stdio};
 use muster_content::media::rules::Recipe;
 use muster_model::Arch;
 
+use super::AgentFile;
 use crate::Error;
 
 macro_rules! scripts {
@@ -30,11 +31,9 @@ const SCRIPTS: &[(&str, &str)] = scripts![
     "installer.sh",
     "netboot.sh",
     "network-arguments.sh",
-    "rescue.sh"
+    "rescue.sh",
+    "target.sh"
 ];
-
-/// Where the Debian package has the agent.
-const PACKAGED_AGENT: &str = "/usr/lib/muster/muster-agent";
 
 /// The exit code with which `medium.sh` refuses its input.
 const REFUSED: i32 = 2;
@@ -46,7 +45,7 @@ pub struct Options {
     /// Your own disk image with cloud-init: qcow2, or raw, also compressed with gzip, xz or zstd.
     #[arg(long, value_name = "FILE")]
     disk: Option<PathBuf>,
-    /// The agent for the discovery system [default: that of the package, or `muster-agent` beside this program].
+    /// The agent for the discovery system [default: that of the package, or `muster-agent` or `muster-agent-arm64` beside this program].
     #[arg(long, value_name = "FILE")]
     agent: Option<PathBuf>,
     /// A further Debian package for an installer image that is built, such as firmware. Can be repeated.
@@ -73,10 +72,6 @@ pub fn make(
     proxy: Option<&str>,
     out: &Path,
 ) -> Result<(), Error> {
-    if arch != Arch::X86_64 {
-        let problem = format!("this installer image cannot be built for {arch}; leave out --arch");
-        return Err(Error::Usage(problem));
-    }
     let cannot_run = |error| Error::Failed(format!("cannot run the build scripts: {error}"));
     let scripts = unpack().map_err(cannot_run)?;
     let mut command = Command::new("bash");
@@ -91,10 +86,10 @@ pub fn make(
         Recipe::Discovery => "discovery",
     });
     match (recipe, &options.agent) {
-        (Recipe::Discovery, given) => drop(command.env(
-            "AGENT",
-            agent(given.as_deref()).ok_or_else(|| Error::Usage(NO_AGENT.to_owned()))?,
-        )),
+        (Recipe::Discovery, given) => {
+            let agent = AgentFile::find(given.as_deref(), Some(arch), "add --agent")?;
+            command.env("AGENT", agent.path);
+        }
         (_, Some(_)) => {
             return Err(Error::Usage(
                 "only the discovery system has an agent; leave out --agent".to_owned(),
@@ -103,6 +98,7 @@ pub fn make(
         (_, None) => {}
     }
     command.arg(out).args(&options.packages);
+    command.env("MUSTER_ARCH", arch.to_string());
     command.env("MIRROR", mirror.unwrap_or_default());
     if let Some(proxy) = proxy {
         command.env("http_proxy", proxy).env("https_proxy", proxy);
@@ -114,20 +110,6 @@ pub fn make(
         Some(REFUSED) => Err(Error::Usage(problem)),
         _ => Err(Error::Failed(problem)),
     }
-}
-
-const NO_AGENT: &str = "the agent is not there; run `make agent` in a clone of Muster, then add --agent target/bin/muster-agent";
-
-/// The absolute path of the agent.
-pub fn agent(given: Option<&Path>) -> Option<PathBuf> {
-    let beside = std::env::current_exe()
-        .ok()
-        .map(|it| it.with_file_name("muster-agent"));
-    let usual = beside
-        .into_iter()
-        .chain([PACKAGED_AGENT.into()])
-        .find(|it| it.is_file());
-    given.map(Path::to_owned).or(usual)?.canonicalize().ok()
 }
 
 /// The absolute path of the user's image, which no tool takes for a flag or a URL.

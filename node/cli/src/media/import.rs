@@ -61,6 +61,19 @@ pub async fn run(context: &Context, options: &ImportOptions) -> Result<(), Error
     destination.store(medium, source, options.sha256).await
 }
 
+/// The medium, if the site knows its OS. Refuses one for whose architecture the site's content pack is too old.
+fn recognised(source: &mut Source, systems: &Systems) -> Result<Option<Medium>, Error> {
+    let medium = recognise::among(source, &systems.all_rules(super::warn))?;
+    if medium.is_none()
+        && let Some(newer) = recognise::among(source, &Systems::built_in()?.all_rules(drop))?
+        && let Some(system) = &newer.system
+        && systems.rules(system).is_ok()
+    {
+        systems.rules_on(system, newer.arch)?;
+    }
+    Ok(medium)
+}
+
 impl ImportOptions {
     /// The files of the archive, if the file is one.
     fn unpack(&self) -> Result<Option<archive::Unpacked>, Error> {
@@ -77,9 +90,7 @@ impl ImportOptions {
         let mut unknown = recognise::unknown(source);
         unknown.arch = self.arch.unwrap_or(unknown.arch);
         let Some(system) = &self.system else {
-            return Ok(
-                recognise::among(source, &systems.all_rules(super::warn))?.unwrap_or(unknown)
-            );
+            return Ok(recognised(source, systems)?.unwrap_or(unknown));
         };
         let rules = match self.arch {
             Some(arch) => systems.rules_on(system, arch).map(|it| vec![it]),

@@ -1,6 +1,7 @@
 //! What keeps machines from being switched or discovered, and jobs from going on.
 
-use muster_storage::model::BmcCause;
+use muster_render::agent;
+use muster_storage::model::{Arch, BmcCause};
 use muster_storage::state::{DISCOVERED_MAX, PendingAction};
 
 use super::super::machines::{ExpiringClaim, Machines};
@@ -124,6 +125,7 @@ pub fn findings(facts: &Machines) -> Vec<Finding> {
         .chain(idle)
         .chain(full)
         .chain(jobs)
+        .chain(facts.without_agent.iter().map(of_missing_agent))
         .chain(budgets)
         .chain(facts.failed_releases.iter().take(MANY).map(of_release))
         .chain(facts.set_aside.iter().take(MANY).map(of_set_aside))
@@ -131,6 +133,22 @@ pub fn findings(facts: &Machines) -> Vec<Finding> {
         .chain(facts.pending_after_restore.iter().map(of_pending))
         .chain(of_protection(facts.unprotected))
         .collect()
+}
+
+fn of_missing_agent((arch, machines): (&Arch, &Vec<String>)) -> Finding {
+    let first = machines.first().map_or("", String::as_str);
+    let who = match machines.len() {
+        1 => format!("machine `{first}` is"),
+        count => format!("{count} machines, such as `{first}`, are"),
+    };
+    found(
+        Severity::Note,
+        "jobs",
+        format!("{who} {arch}, but the cluster has no agent for that architecture"),
+        "such machines cannot run tasks or be erased",
+        format!("if they should, run `{}`", agent::upload_command(*arch)),
+    )
+    .about("machine", first)
 }
 
 fn of_console((machine, why): &(String, String)) -> Finding {

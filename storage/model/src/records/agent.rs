@@ -127,9 +127,7 @@ impl Agents {
 
     /// Whether agents replace themselves with the artifact at this path.
     pub fn is_program(path: &str) -> bool {
-        [Arch::X86_64, Arch::Arm64]
-            .into_iter()
-            .any(|it| Self::program(it) == path)
+        Arch::ALL.map(Self::program).iter().any(|own| own == path)
     }
 
     /// Where the agent with this secret runs.

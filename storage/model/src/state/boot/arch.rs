@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use uuid::Uuid;
 
+use super::plan::{BootPlan, BootTarget};
 use super::timeline::empty;
 use crate::command::{Command, Effect};
 use crate::state::row::{Row, RowKey};
@@ -14,10 +15,12 @@ use crate::{Arch, Machine};
 const ARCHITECTURE: &str = "architecture";
 
 impl State {
-    /// The architecture of a machine: that of its param, or else what its firmware said last.
+    /// The architecture of a machine: that of its param, or else what its firmware said last, or else that of its
+    /// hardware report.
     pub fn arch_of(&self, machine: Option<&Machine>) -> Option<Arch> {
         self.arch_by_param(machine)
             .or_else(|| self.seen_arch(machine?))
+            .or_else(|| self.reported_arch(machine?))
     }
 
     /// The architecture that the param `architecture` gives a machine, or an unknown one.
@@ -26,7 +29,24 @@ impl State {
         said.as_str()?.parse().ok()
     }
 
-    pub(in crate::state) fn seen_arch(&self, machine: &Machine) -> Option<Arch> {
+    /// A machine that was just discovered has booted before it was known, so nothing of its firmware is stored.
+    fn reported_arch(&self, machine: &Machine) -> Option<Arch> {
+        let inventory = self.inventory(machine.uuid)?;
+        let said = inventory.sighting.hardware.arch.parse().ok();
+        said.filter(|_| self.schema() >= 7)
+    }
+
+    /// Why a machine cannot follow its plan if it turns out to have this architecture: its bootenv has no medium for it.
+    pub fn lacking_on(&self, plan: &BootPlan<'_>, arch: Arch) -> Option<String> {
+        let BootTarget::Bootenv(bootenv) = plan.target else {
+            return None;
+        };
+        let system = bootenv.system.as_ref()?;
+        self.medium_for_arch(system, plan.machine, Some(arch)).err()
+    }
+
+    /// What the firmware of a machine said last.
+    pub fn seen_arch(&self, machine: &Machine) -> Option<Arch> {
         self.timeline(machine.uuid)?.arch
     }
 
