@@ -2,6 +2,8 @@
 //! (`meta-data`, `user-data`, `vendor-data`, `network-config`), Ignition (`ignition.json`), and its params
 //! (`params.json`).
 
+use std::net::IpAddr;
+
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use muster_input::options;
@@ -28,12 +30,14 @@ const SSH_KEYS: &str = muster_input::params::ssh_keys::PARAM;
 /// Where cloud-init finds these files on a disk. A client that fetches them below this path writes them there.
 const ON_DISK: &str = "var/lib/cloud/seed/nocloud/";
 
-/// The text at a path, if there is one. YAML files are written as JSON, which is valid YAML.
+/// The text at a path for a client with this address, if there is one.
+/// YAML files are written as JSON, which is valid YAML.
 pub fn text(
     state: &State,
     machine: &Machine,
     params: &Map<String, Value>,
     path: &str,
+    client: IpAddr,
 ) -> Option<String> {
     let on_disk = path.strip_prefix(ON_DISK);
     let cloud_config = |value: Value| format!("#cloud-config\n{value:#}\n");
@@ -53,7 +57,7 @@ pub fn text(
         // Cloud-init merges both, and lets the user data win.
         "vendor-data" if claimed.is_some() => cloud_config(own_config(state, machine, params)),
         "vendor-data" => cloud_config(json!({})),
-        "network-config" => document(&network(state, machine, on_disk.is_some())),
+        "network-config" => document(&network(state, machine, on_disk.is_some(), client)),
         "ignition.json" => document(&ignition(machine, ssh_keys(params), claimed)),
         PARAMS => document(&Value::Object(params.clone())),
         _ => return None,
@@ -115,32 +119,50 @@ fn host_name(machine: &Machine) -> Option<&str> {
         .flatten()
 }
 
-/// The domain from the machine's name, or else from the subnet of its lease.
+/// The domain from the machine's name, or else from the subnet of its lease or of its IPv6 address.
 fn domain(state: &State, machine: &Machine) -> Option<String> {
     if let Some((_, domain)) = machine.name.split_once('.') {
         return Some(domain.to_owned());
     }
     let mut leases = state.leases_on_cards(machine);
-    leases.find_map(|lease| state.subnet(&lease.subnet)?.domain_name.clone())
+    let of_ipv6 = || {
+        let address = *state.addresses6_of(machine).first()?;
+        state.subnet6_with(address)?.domain_name.clone()
+    };
+    leases
+        .find_map(|lease| state.subnet(&lease.subnet)?.domain_name.clone())
+        .or_else(of_ipv6)
 }
 
-/// The network configuration: DHCP on every card, for addresses, routes and name servers.
+/// The network configuration: DHCP on every card, for addresses, routes and name servers. A client in an IPv6 subnet
+/// gets DHCPv6 instead, because some systems do not finish their boot while they wait for DHCPv4.
 ///
 /// Cards keep their names, because the card that fetches this file is busy and cannot be renamed. The copy on disk is
 /// read before any card is busy. It names the boot card, because cloud-init before 22.2 writes its files by the given
 /// names. It does not name the others: cloud-init stops if a card that it should name is missing.
-fn network(state: &State, machine: &Machine, on_disk: bool) -> Value {
-    let leased = state.leases_on_cards(machine).find_map(|lease| lease.mac);
-    let boots = leased.or(machine.macs.first().copied());
+fn network(state: &State, machine: &Machine, on_disk: bool, client: IpAddr) -> Value {
+    let ipv6 = match client.to_canonical() {
+        IpAddr::V6(address) => state.served_subnet6(address).map(|_| address),
+        IpAddr::V4(_) => None,
+    };
+    let in_use = match ipv6 {
+        Some(address) => state.nic_at6(address),
+        None => state.leases_on_cards(machine).find_map(|lease| lease.mac),
+    };
+    let boots = in_use
+        .filter(|mac| ipv6.is_none() || machine.macs.contains(mac))
+        .or(machine.macs.first().copied());
     let cards = machine.macs.iter().enumerate().map(|(position, mac)| {
         let name = format!("card{position}");
-        let mut card = json!({
-            "match": {"macaddress": mac.to_string()},
-            "dhcp4": true,
-            "dhcp-identifier": "mac",
-            // The other cards may be unplugged.
-            "optional": boots != Some(*mac),
-        });
+        let mut card = json!({"match": {"macaddress": mac.to_string()}});
+        if ipv6.is_some() {
+            card["dhcp6"] = true.into();
+        } else {
+            card["dhcp4"] = true.into();
+            card["dhcp-identifier"] = "mac".into();
+        }
+        // The other cards may be unplugged.
+        card["optional"] = (boots != Some(*mac)).into();
         if on_disk && boots == Some(*mac) {
             card["set-name"] = name.as_str().into();
         }
@@ -189,6 +211,8 @@ mod tests {
 
     use super::*;
 
+    const CLIENT: IpAddr = IpAddr::V4(std::net::Ipv4Addr::LOCALHOST);
+
     fn machine(name: &str) -> Machine {
         serde_json::from_value(json!({
             "name": name, "uuid": "6ba7b810-9dad-11d1-80b4-00c04fd430c8",
@@ -199,7 +223,7 @@ mod tests {
 
     fn parsed(name: &str, params: &Value, path: &str) -> Value {
         let params = params.as_object().unwrap();
-        let text = text(&State::default(), &machine(name), params, path).unwrap();
+        let text = text(&State::default(), &machine(name), params, path, CLIENT).unwrap();
         serde_yaml_ng::from_str(&text).unwrap()
     }
 
@@ -249,7 +273,7 @@ mod tests {
     #[test]
     fn user_and_vendor_data_say_what_they_are() {
         for name in ["user-data", "vendor-data"] {
-            let text = text(&State::default(), &machine("m1"), &Map::new(), name).unwrap();
+            let text = text(&State::default(), &machine("m1"), &Map::new(), name, CLIENT).unwrap();
             assert!(text.starts_with("#cloud-config\n"), "{text}");
         }
         for (name, there) in NAMES
@@ -257,7 +281,7 @@ mod tests {
             .map(|name| (*name, true))
             .chain([("other", false)])
         {
-            let text = text(&State::default(), &machine("m1"), &Map::new(), name);
+            let text = text(&State::default(), &machine("m1"), &Map::new(), name, CLIENT);
             assert_eq!(text.is_some(), there, "{name}");
         }
     }

@@ -115,7 +115,7 @@ impl Tree {
                 if has_all && !is_https {
                     withhold_secrets(state, machine, &mut params);
                 }
-                let text = metadata::text(state, machine, &params, path)?;
+                let text = metadata::text(state, machine, &params, path, client.address)?;
                 let given = params.keys().filter(|it| has_all || *it == ssh_keys::PARAM);
                 let mut secrets = Vec::from_iter(given.filter(|it| state.is_secure(it)).cloned());
                 if metadata::user_data(state, machine, &params)
