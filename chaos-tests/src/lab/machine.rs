@@ -12,6 +12,7 @@ use anyhow::{Context, Result};
 use parking_lot::{Mutex, MutexGuard};
 
 use crate::clients::ethernet::PacketSocket;
+use crate::lab::ipv6::Families;
 use crate::lab::{Lab, wait_until};
 
 /// The firmware of a machine.
@@ -172,10 +173,11 @@ impl Machine {
             }
         }
         qemu.args(["-device", &device]);
-        if firmware == Firmware::UefiHttp {
+        let lacks_ipv4 = lab.families() == Families::Ipv6;
+        if firmware == Firmware::UefiHttp || lacks_ipv4 {
             qemu.args(["-fw_cfg", "name=opt/org.tianocore/IPv4PXESupport,string=n"]);
         }
-        if firmware != Firmware::Bios {
+        if firmware == Firmware::UefiHttp || (firmware != Firmware::Bios && !lacks_ipv4) {
             qemu.args(NO_IPV6);
         }
         let mut child = qemu

@@ -177,6 +177,11 @@ impl Lab {
         )
     }
 
+    /// The protocols that its hosts have addresses of.
+    pub fn families(&self) -> Families {
+        self.0.families
+    }
+
     /// The address at which others reach a host that was plugged in with this one. Without IPv4 it is its twin.
     pub fn main_address(&self, address: Ipv4Addr) -> IpAddr {
         match self.0.families {

@@ -7,6 +7,7 @@ mod firmware;
 mod images;
 mod install_debian;
 mod install_disk;
+mod ipv6;
 mod leader_dies;
 mod loaders;
 mod local_disk;
