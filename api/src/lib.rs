@@ -12,6 +12,7 @@ mod cluster_error;
 pub mod consoles;
 pub mod controllers;
 pub mod delivery;
+pub mod dhcp_notes;
 pub mod journal;
 pub mod liveness;
 pub mod node;

@@ -141,3 +141,16 @@ test('the machines of a job are read once, and an answer does not undo a later e
   expect([runs.of('a'), runs.of('b')]).toEqual([undefined, { job: 7, name: 'burn-in', phase: 'queued' }]);
   expect(readJob).toHaveBeenCalledTimes(1);
 });
+
+test('another boot server is a cause until the machine fetches its script', () => {
+  const plan: Plan = {
+    target: 'install',
+    dhcp_notes: [
+      { code: 'port_reservation', text: 'holder' },
+      { code: 'other_boot_server', text: 'elsewhere' },
+    ],
+  };
+  expect(told(ordered(step('offered', 10)), [], plan)).toEqual(['elsewhere']);
+  expect(told(ordered(step('script', 10, 'debian')), [], plan)).toEqual([]);
+  expect(told(machine(), [], plan)).toEqual([]);
+});

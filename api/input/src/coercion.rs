@@ -17,6 +17,7 @@ use crate::steps;
 /// Fields of names and addresses. None has a space at its ends or a comma in it, and people and
 /// spreadsheets write some: `macs: A, B`.
 const OF_NAMES: &[&str] = &[
+    "always_send",
     "balancers",
     "bootenv",
     "bootenvs",

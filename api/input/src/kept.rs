@@ -120,6 +120,8 @@ pub fn newer_fields(kind: ObjectKind) -> &'static [&'static str] {
             "boot_data_for_all",
             "boot_file",
             "keep_option_66",
+            "always_send",
+            "port_takeover",
         ],
         ObjectKind::Reservation => &[
             "name",

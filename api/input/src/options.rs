@@ -2,6 +2,7 @@
 //! type of the option (RFC 2132 and the IANA registry).
 
 mod names;
+mod sending;
 
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
@@ -13,6 +14,7 @@ pub use muster_model::is_host_name;
 use muster_model::state::addresses_in;
 use muster_model::{Class, Loader, Machine, Object, Reservation, State, Subnet};
 pub use names::{is_of_isc_alone, name_of, number_of};
+pub use sending::{PXELINUX, always_sent_code, broadcast_address, is_sent_by_proxy};
 
 /// The option with the DNS servers.
 const DNS_SERVERS: u8 = 6;
@@ -31,6 +33,9 @@ pub enum BadOption {
     /// Only the server sets this option.
     #[error("option {0} is set by the DHCP server itself; remove it")]
     Reserved(u8),
+    /// No client may get this option without requesting it.
+    #[error("option {0} may be sent only to clients that request it (RFC 8925); remove it")]
+    OnlyOnRequest(u8),
     /// The value is not of the option's type.
     #[error("option {code}: `{value}` is not {wanted}")]
     Value {

@@ -4,11 +4,15 @@ use std::net::Ipv4Addr;
 
 use muster_input::options::{self, Written};
 use muster_storage::State;
-use muster_storage::model::{Class, LeaseState, Object, Subnet};
+use muster_storage::model::{Class, LeaseState, Object, Subnet, SubnetMode};
 use muster_storage::state::addresses_in;
 
 /// The option for routers.
 const ROUTER: u8 = 3;
+
+const VENDOR_OPTIONS: u8 = 43;
+const SERVER_NAME: u8 = 66;
+const BOOT_FILE: u8 = 67;
 
 /// Warnings about `object`, which is stored or about to be.
 pub(super) fn warnings(state: &State, object: &Object) -> Vec<String> {
@@ -41,6 +45,9 @@ pub(super) fn warnings(state: &State, object: &Object) -> Vec<String> {
         }
         Object::Subnet(subnet) => {
             warnings.extend(said_twice(subnet));
+            if subnet.mode == SubnetMode::Proxy {
+                warnings.extend(unsent_by_proxy(object));
+            }
             let outside = subnet
                 .routers
                 .iter()
@@ -76,6 +83,48 @@ pub(super) fn clashes(state: &State, object: &Object) -> Vec<String> {
         _ => {}
     }
     warnings
+}
+
+/// Warns about the options of a reservation, a machine or the site, if only subnets in proxy mode could send them.
+pub(super) fn behind_proxy(state: &State, object: &Object) -> Vec<String> {
+    let is_proxied = || match object {
+        Object::Reservation(reservation) => state.is_proxied(reservation.address),
+        Object::Machine(_) | Object::Settings(_) => {
+            let modes = state.all::<Subnet>().map(|subnet| subnet.mode);
+            let mut serving = modes.filter(|mode| *mode != SubnetMode::Off).peekable();
+            serving.peek().is_some() && serving.all(|mode| mode == SubnetMode::Proxy)
+        }
+        _ => false,
+    };
+    unsent_by_proxy(object)
+        .filter(|_| is_proxied())
+        .into_iter()
+        .collect()
+}
+
+/// Names the options of an object that proxy mode does not send.
+fn unsent_by_proxy(object: &Object) -> Option<String> {
+    let is_for_all = matches!(object, Object::Subnet(_) | Object::Settings(_));
+    let is_sent = |(place, key, _): &Written<'_>| match options::code_of(key) {
+        Ok(SERVER_NAME | BOOT_FILE) | Err(_) => true,
+        // PXE ROMs do not get that of the subnet or the site.
+        Ok(VENDOR_OPTIONS) => !is_for_all || place.contains("classes["),
+        Ok(code) => options::is_sent_by_proxy(code),
+    };
+    let written = options::written(object);
+    let unsent = written
+        .iter()
+        .filter(|option| !option.2.is_empty() && !is_sent(option));
+    let fields: Vec<String> = unsent
+        .map(|(place, key, _)| format!("{place}.{key}"))
+        .collect();
+    (!fields.is_empty()).then(|| {
+        format!(
+            "{}: not sent in proxy mode, which sends only boot data and the options 17 and 208 to 211; set other \
+             options on the DHCP server that hands out the addresses",
+            fields.join(", ")
+        )
+    })
 }
 
 /// Warnings about conditions that name a class which does not exist.

@@ -91,7 +91,11 @@ fn odd_fields(object: &Object) -> Vec<Violation> {
             same_options_in("", &reservation.options, &reservation.classes),
         ]
         .concat(),
-        Object::Subnet(subnet) => same_options_in("", &subnet.options, &subnet.classes),
+        Object::Subnet(subnet) => [
+            same_options_in("", &subnet.options, &subnet.classes),
+            odd_always_sent(&subnet.always_send),
+        ]
+        .concat(),
         Object::Settings(settings) => {
             same_options_in("dhcp.", &settings.dhcp.options, &settings.dhcp.classes)
         }
@@ -105,6 +109,15 @@ fn odd_fields(object: &Object) -> Vec<Violation> {
         }
         _ => Vec::new(),
     }
+}
+
+/// Items of `always_send` that are no options, or that need a request.
+fn odd_always_sent(keys: &[String]) -> Vec<Violation> {
+    let odd = keys.iter().enumerate().filter_map(|(index, key)| {
+        let problem = options::always_sent_code(key).err()?;
+        Some((format!("always_send[{index}]"), problem.to_string()))
+    });
+    odd.collect()
 }
 
 /// Hidden secrets that were copied as they are shown, for example from another cluster.

@@ -53,6 +53,7 @@ const RULES: &[Rule] = &[
 
 /// As [`RULES`], but their warnings tell of other objects or of leases.
 const SITE_RULES: &[Rule] = &[
+    dhcp::behind_proxy,
     dhcp::clashes,
     dhcp::unknown_classes,
     has_unused_reservation,

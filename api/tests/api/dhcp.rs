@@ -13,7 +13,7 @@ fn objects() -> [(&'static str, &'static str, Value, Value); 4] {
             "subnet",
             "lab",
             json!({"name": "lab", "cidr": "10.77.0.0/24"}),
-            json!({"boot_data_for_all": true}),
+            json!({"boot_data_for_all": true, "always_send": [150], "port_takeover": true}),
         ),
         (
             "machine",

@@ -22,6 +22,7 @@ mod connections;
 mod consoles;
 mod descriptions;
 mod dhcp;
+mod dhcp_notes;
 mod diverged;
 mod drain;
 mod dry_run;

@@ -64,6 +64,13 @@ words! {
     }
 }
 
+words! {
+    /// What a note of DHCP is about.
+    pub enum DhcpNoteCode {
+        OtherBootServer = "other_boot_server", NoBootFile = "no_boot_file", PortReservation = "port_reservation",
+    }
+}
+
 answers! {
     /// What an import of leases has done, or would do.
     pub struct LeaseImport {
@@ -161,6 +168,20 @@ answers! {
         pub refusals: Vec<Fields>,
         /// The nodes that did not answer.
         pub unheard: Vec<String> = ["n1"],
+        /// Why the client got no boot file, and who holds the reservation of its switch port.
+        pub notes?: Vec<DhcpNote>,
+    }
+
+    /// Something that DHCP does to a client, and that may keep it from booting as expected.
+    pub struct DhcpNote {
+        /// What it is about.
+        pub code: DhcpNoteCode,
+        /// The note, with the remedy if there is one.
+        pub text: String = "DHCP sends it to the boot server 10.77.0.9",
+        /// The client that has asked, if the note is about a request.
+        pub mac?: Option<String> = MAC,
+        /// The reserved address, if the note is about one.
+        pub address?: Option<String> = ADDRESS,
     }
 
     /// A lease as it was after a change.

@@ -12,6 +12,7 @@ use serde_json::{Value, json};
 use crate::endpoint::Media::Text;
 use crate::endpoint::Needs::{OfKind, Right};
 use crate::endpoint::{Dry, Endpoint, delete, get, patch, post, put};
+use crate::leases::DhcpNote;
 use crate::values::{ADDRESS, DIGEST, Done, Fields, MAC, Page, REVISION, Raw, Time};
 use crate::writes::CHECK_WARNING;
 
@@ -284,7 +285,8 @@ answers! {
         pub erases?: Vec<String> = ["nvme0n1, 960.1 GB, serial S4EVNX0N"],
         /// True if it was requested before a restore. It then gets no attempt until somebody requests it again.
         pub suspended?: Option<bool>,
-        /// In the answer to the request: who uses the machine, and what the checks of the bootenv warn about.
+        /// In the answer to the request: who uses the machine, what the checks of the bootenv warn about, and whether
+        /// DHCP sends the machine to another boot server.
         pub warnings?: Vec<String> = [CHECK_WARNING],
     }
 
@@ -405,6 +407,8 @@ answers! {
         pub reason_code?: Option<WaitReason>,
         /// Why it was told to wait when it last asked, unless it has changed or come further since.
         pub last_wait?: Option<String> = "10.77.0.7 is not an address of this machine",
+        /// Whether DHCP sends it to another boot server or gives it no boot file, and who holds its port's reservation.
+        pub dhcp_notes?: Vec<DhcpNote>,
         /// Its latest install.
         pub install?: Option<Install>,
         /// Its lock.

@@ -185,6 +185,14 @@ fn for_people(key: &str, story: &LeaseStory) -> String {
         );
         text.insert_str(0, &answer);
     }
+    if !story.dhcp.notes.is_empty() {
+        let notes = story
+            .dhcp
+            .notes
+            .iter()
+            .map(|note| format!("  {}\n", note.text));
+        text += &format!("Notes\n{}\n", notes.collect::<String>());
+    }
     let since = shown("history_since", &story.history_since);
     text += &section(
         &format!("History since {since}"),

@@ -193,6 +193,7 @@ impl Case {
             claim: &|_| Claim::None,
             insist: true,
             again: false,
+            holder_is_alive: true,
             offered: None,
             render: &|text| {
                 self.rendered
@@ -221,7 +222,8 @@ impl Case {
                     None,
                 )]
             }
-            (Action::Silent(_), None) | (Action::Confirm | Action::Propose(_), _) => Vec::new(),
+            (Action::Silent(_), None)
+            | (Action::Confirm | Action::Propose(_) | Action::TakeOver(_), _) => Vec::new(),
         };
         let client = &request.client;
         ComparedClient {
@@ -285,7 +287,8 @@ impl Case {
         );
         let asked = new
             .keys()
-            .filter(|it| request.asks(**it) && **it != BROADCAST_ADDRESS);
+            .filter(|code| request.asks(**code) || reply.always_sent.contains(code))
+            .filter(|code| **code != BROADCAST_ADDRESS);
         for code in BTreeSet::from_iter(old.options.keys().chain(asked)) {
             let (before, after) = (
                 old.options.get(code).cloned(),

@@ -6,8 +6,8 @@
 mod confirm;
 mod reason;
 mod replies;
+mod takeover;
 
-use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 
 use dhcproto::v4::MessageType;
@@ -15,11 +15,11 @@ use muster_storage::command::{Bind, Command, DhcpClient, Effect, Outcome, Reject
 use muster_storage::model::{Lease, LeaseState, NodeId, Sha256, Subnet, SubnetMode, Timestamp};
 use muster_storage::state::{Claim, Classified, Grant, Offer, State};
 
-use super::parameters;
 use super::reply::{Nak, Reply};
 use super::request::Request;
 use confirm::Confirmable;
 pub use reason::Reason;
+pub use takeover::Takeover;
 
 /// What the service knows in addition to the state.
 pub struct PeerView<'a> {
@@ -54,6 +54,8 @@ pub struct PeerView<'a> {
     pub insist: bool,
     /// Whether the packet is a retransmission, so its client was not served at once.
     pub again: bool,
+    /// Whether the device that holds the reservation of the client's switch port may be alive, so that it keeps it.
+    pub holder_is_alive: bool,
     /// The address that is already on offer to this client.
     pub offered: Option<Ipv4Addr>,
     /// Renders an option's value that is a template.
@@ -70,6 +72,8 @@ pub enum Action {
     Propose(Command),
     /// Catch up by read-index, then decide again with `confirmed`.
     Confirm,
+    /// End the lease on the client's switch port. If its holder answers a probe, decide again with `holder_is_alive`.
+    TakeOver(Takeover),
     /// Send nothing.
     Silent(Reason),
 }
@@ -286,6 +290,9 @@ impl Case<'_> {
             // This node's state may be stale: it could offer an address that is taken.
             return Action::Confirm;
         }
+        if let Some(action) = self.take_over_port() {
+            return action;
+        }
         let Some(offer) = choice(self.state, self.client, self.view, self.now) else {
             let mut subnets = self.state.subnets_of_link(&self.request.client.link);
             let needs_reservation = subnets.all(|subnet| subnet.mode != SubnetMode::Full);
@@ -416,7 +423,7 @@ impl Case<'_> {
         if has_it_from_another {
             return Action::Silent(Reason::ForeignServer);
         }
-        if owed.is_some() || !known.is_empty() {
+        if owed.is_some() || !known.is_empty() || self.is_taken_over(address) {
             return self.send(self.nak(Nak::NotForClient));
         }
         if self.state.subnet_with(&client.link, address).is_none()
@@ -518,25 +525,9 @@ impl Case<'_> {
     }
 
     fn boot_only(&self, kind: MessageType) -> Action {
-        let layers = self.state.layers_of(self.client, self.subnet);
-        match parameters::boot(
-            self.state,
-            self.request,
-            self.subnet,
-            layers,
-            self.view,
-            true,
-        ) {
+        match self.boot_reply(kind) {
+            Some(reply) => self.send(reply),
             None => Action::Silent(Reason::NotForProxy),
-            boot => self.send(Reply {
-                kind,
-                server_id: self.own,
-                yiaddr: Ipv4Addr::UNSPECIFIED,
-                lease_secs: None,
-                boot,
-                parameters: BTreeMap::new(),
-                nak: None,
-            }),
         }
     }
 

@@ -15,6 +15,7 @@ pub mod interfaces;
 pub mod links;
 pub mod metrics;
 mod networks;
+pub mod no_boot_file;
 pub mod offers;
 mod parameters;
 pub mod rank;
@@ -168,6 +169,9 @@ impl Server {
         let now = clients.iter().map(|it| self.service.would_answer(it));
         let now = now.map(Fields).collect();
         let (refusals, unheard) = self.service.refused(about).await;
+        let (notes, refusals): (Vec<_>, Vec<_>) = refusals
+            .into_iter()
+            .partition(|(_, refusal)| refusal.is_note());
         self.cluster.read(|state| {
             let name = |node: NodeId| match state.member(node) {
                 Some(member) => member.name.clone(),
@@ -186,6 +190,10 @@ impl Server {
                 now,
                 refusals,
                 unheard,
+                notes: notes
+                    .iter()
+                    .filter_map(|(_, refusal)| refusal.note(state))
+                    .collect(),
             }
         })
     }
@@ -223,6 +231,7 @@ async fn run(
     let mut turns = tasks.spawn(Arc::clone(&service).answer_deferred());
     tasks.spawn(Arc::clone(&service).detect_conflicts(Way::Echo, shutdown.clone()));
     tasks.spawn(Arc::clone(&service).watch_loaders());
+    tasks.spawn(Arc::clone(&service).forget_offers_of_freed_addresses());
     let mut links: BTreeMap<String, (Arc<Link>, CancellationToken)> = BTreeMap::new();
     let mut routes = Routes::default();
     let mut first = true;

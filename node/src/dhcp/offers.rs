@@ -219,6 +219,12 @@ impl Recent {
         }
     }
 
+    /// Ends the offer of an address whose lease has come and gone since. It would keep other clients away for the rest
+    /// of its minute.
+    pub fn forget_offer_of(&mut self, address: Ipv4Addr) {
+        self.offers.entries.remove(&address);
+    }
+
     /// The progress of an exchange that was recorded after `since`. An answer to an earlier copy of a packet does not
     /// count for a retransmission, because the client did not get it.
     pub fn progress(

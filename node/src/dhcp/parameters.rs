@@ -226,7 +226,10 @@ pub fn network(
     let addresses = |list: &[Ipv4Addr]| Vec::from_iter(list.iter().flat_map(Ipv4Addr::octets));
     let mut parameters = BTreeMap::from([
         (1, subnet.cidr.netmask().octets().to_vec()),
-        (28, subnet.cidr.broadcast().octets().to_vec()),
+        (
+            28,
+            options::broadcast_address(subnet.cidr).octets().to_vec(),
+        ),
     ]);
     for layer in layers.iter().rev() {
         let fields = match layer.source {
@@ -275,6 +278,13 @@ pub fn network(
         !value.is_empty() && !wrong
     });
     parameters
+}
+
+/// The options that the clients of a subnet get without requesting them.
+pub fn always_sent(subnet: &Subnet) -> Vec<u8> {
+    let keys = subnet.always_send.iter();
+    keys.filter_map(|key| options::always_sent_code(key).ok())
+        .collect()
 }
 
 /// Clients that understand classless routes ignore the option with the routers (RFC 3442). So they

@@ -5,8 +5,10 @@ use std::net::Ipv4Addr;
 use std::time::Instant;
 
 use dhcproto::v4::MessageType;
+use muster_api::dhcp_notes;
 use muster_api::node::About;
-use muster_storage::Mac;
+use muster_storage::{Mac, State};
+use muster_types::leases::{DhcpNote, DhcpNoteCode};
 use serde::{Deserialize, Serialize};
 
 use super::decide::Reason;
@@ -27,7 +29,15 @@ pub enum Refused {
     Nak(Nak),
     /// With silence.
     Silent(Reason),
+    /// The client got no boot file.
+    NoBootFile,
+    /// The client did not get this address, which is reserved for its switch port.
+    PortTaken(Ipv4Addr),
 }
+
+/// The reasons of the two refusals that the API shows as notes, because the client may have got an address.
+const NO_BOOT_FILE: &str = "no_boot_file";
+const PORT_TAKEN: &str = "port_taken";
 
 /// A refusal, as the API reports it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -35,7 +45,7 @@ pub struct Refusal {
     /// Type of the request.
     #[serde(rename = "type")]
     pub kind: String,
-    /// `nak` or `silence`.
+    /// `nak`, `silence` or `note`.
     pub outcome: String,
     /// As in the metrics.
     pub reason: String,
@@ -51,14 +61,43 @@ pub struct Refusal {
     pub secs_ago: u64,
 }
 
+impl Refusal {
+    /// Whether the API shows it as a note.
+    pub fn is_note(&self) -> bool {
+        [NO_BOOT_FILE, PORT_TAKEN].contains(&self.reason.as_str())
+    }
+
+    /// The note. None if the port's reservation is gone.
+    pub fn note(&self, state: &State) -> Option<DhcpNote> {
+        let note = if self.reason == PORT_TAKEN {
+            dhcp_notes::of_port(state, self.address?)?
+        } else {
+            DhcpNote {
+                code: DhcpNoteCode::NoBootFile,
+                text: format!("it got no boot file {} s ago: {}", self.secs_ago, self.why),
+                ..DhcpNote::default()
+            }
+        };
+        let mac = self.mac.map(|mac| mac.to_string());
+        Some(DhcpNote { mac, ..note })
+    }
+}
+
 /// A client's refusals of one type and reason share an entry, so that a client that retries for ever does not evict all
 /// others.
 type Key = (u64, u8, Refused);
+
+fn key_of(request: &Request, refused: Refused) -> Key {
+    let client = super::rank::hash(request.sender());
+    (client, u8::from(request.kind), refused)
+}
 
 #[derive(Clone, Debug)]
 struct Entry {
     mac: Option<Mac>,
     address: Option<Ipv4Addr>,
+    /// Why the client got no boot file. Empty for the other refusals, and once it has asked again.
+    no_boot_file: String,
     times: u64,
     last: Instant,
 }
@@ -74,11 +113,11 @@ pub struct Refusals {
 impl Refusals {
     /// Records a refusal.
     pub fn note(&mut self, request: &Request, refused: Refused, now: Instant) {
-        let client = super::rank::hash(request.sender());
-        let key = (client, u8::from(request.kind), refused);
-        let address = match request.ciaddr.is_unspecified() {
-            true => request.client.requested,
-            false => Some(request.ciaddr),
+        let key = key_of(request, refused);
+        let address = match refused {
+            Refused::PortTaken(address) => Some(address),
+            _ if request.ciaddr.is_unspecified() => request.client.requested,
+            _ => Some(request.ciaddr),
         };
         if let Some(entry) = self.entries.get_mut(&key) {
             entry.times = entry.times.saturating_add(1);
@@ -97,10 +136,26 @@ impl Refusals {
             Entry {
                 mac: request.client.mac,
                 address,
+                no_boot_file: String::new(),
                 times: 1,
                 last: now,
             },
         );
+    }
+
+    /// Records why a client got no boot file.
+    pub fn note_no_boot_file(&mut self, request: &Request, why: String, now: Instant) {
+        self.note(request, Refused::NoBootFile, now);
+        if let Some(entry) = self.entries.get_mut(&key_of(request, Refused::NoBootFile)) {
+            entry.no_boot_file = why;
+        }
+    }
+
+    /// Forgets why a client got no boot file.
+    pub fn forget_no_boot_file(&mut self, request: &Request) {
+        if let Some(entry) = self.entries.get_mut(&key_of(request, Refused::NoBootFile)) {
+            entry.no_boot_file.clear();
+        }
     }
 
     /// The refusals for a client or an address, newest first.
@@ -113,6 +168,7 @@ impl Refusals {
             .entries
             .iter()
             .filter(|(_, entry)| wanted(entry))
+            .filter(|(key, entry)| key.2 != Refused::NoBootFile || !entry.no_boot_file.is_empty())
             .collect();
         found.sort_by_key(|(_, entry)| std::cmp::Reverse(entry.last));
         found
@@ -122,6 +178,12 @@ impl Refusals {
                 let (outcome, reason, why) = match refused {
                     Refused::Nak(nak) => ("nak", nak.label(), nak.message()),
                     Refused::Silent(reason) => ("silence", reason.label(), reason.explain()),
+                    Refused::NoBootFile => ("note", NO_BOOT_FILE, entry.no_boot_file.as_str()),
+                    Refused::PortTaken(_) => (
+                        "note",
+                        PORT_TAKEN,
+                        "another client holds the address of its switch port",
+                    ),
                 };
                 Refusal {
                     kind: label(MessageType::from(*kind)).to_owned(),

@@ -5,6 +5,7 @@ use std::net::{Ipv4Addr, SocketAddrV4};
 
 use dhcproto::v4::{CLIENT_PORT, Flags, Message, MessageType, Opcode, SERVER_PORT};
 use dhcproto::{Encodable as _, Encoder};
+use muster_input::options::PXELINUX;
 use muster_storage::Mac;
 
 use super::firmware::Boot;
@@ -63,9 +64,6 @@ const ESSENTIAL: [u8; 11] = [
     SUBNET_SELECTION,
 ];
 
-/// The options that pxelinux reads from the ROM's reply, although the ROM does not ask for them (RFC 5071 §2).
-const PXELINUX: std::ops::RangeInclusive<u8> = 208..=211;
-
 /// Options that must stand before the router (RFC 2132 §3.3; RFC 3442 for 121 and its twin 249).
 const BEFORE_ROUTER: [u8; 3] = [SUBNET_MASK, 121, 249];
 
@@ -84,6 +82,8 @@ pub struct Reply {
     pub boot: Option<Boot>,
     /// Network parameters that the subnet offers, by code.
     pub parameters: BTreeMap<u8, Vec<u8>>,
+    /// The options that the client gets without requesting them, if they have a value.
+    pub always_sent: Vec<u8>,
     /// The reason of a NAK.
     pub nak: Option<Nak>,
 }
@@ -324,6 +324,11 @@ impl Reply {
         }
         for (code, value) in &needed {
             add(*code, value);
+        }
+        for code in &self.always_sent {
+            if let Some(value) = offered.get(code) {
+                add(*code, value);
+            }
         }
         router_after_mask(&mut options);
         options

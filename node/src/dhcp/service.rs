@@ -8,6 +8,7 @@ mod loaders;
 mod observed;
 mod packet_view;
 mod probe;
+mod takeover;
 mod triage;
 
 use std::io;
@@ -18,7 +19,7 @@ use std::time::{Duration, Instant};
 use dhcproto::v4::{CLIENT_PORT, MessageType};
 use muster_raft::Cluster;
 use muster_storage::command::Sent;
-use muster_storage::model::{NodeId, Step};
+use muster_storage::model::NodeId;
 use muster_storage::state::Classified;
 use muster_storage::{Command, Outcome, State, Timestamp};
 use parking_lot::{Mutex, MutexGuard, RwLock};
@@ -37,7 +38,6 @@ use super::rendering::{self, Rendered};
 use super::reply::{Destination, Reply};
 use super::request::Request;
 use super::socket::{Link, Port};
-use crate::spans::{Protocol, Visit};
 use deferred::Deferred;
 use gossip::Outbox;
 use loaders::Loaders;
@@ -102,6 +102,7 @@ struct Exchange {
     hash: ExchangeHash,
     received: Instant,
     rendered: Arc<Rendered>,
+    holder_is_alive: bool,
 }
 
 /// A request without its link and its time of arrival.
@@ -110,6 +111,7 @@ struct Asked<'a> {
     request: &'a Request,
     hash: ExchangeHash,
     rendered: &'a Rendered,
+    holder_is_alive: bool,
 }
 
 impl Exchange {
@@ -118,6 +120,7 @@ impl Exchange {
             request: &self.request,
             hash: self.hash,
             rendered: &self.rendered,
+            holder_is_alive: self.holder_is_alive,
         }
     }
 }
@@ -179,6 +182,7 @@ impl Service {
                         link: Arc::clone(link),
                         received: packet.received,
                         rendered: Arc::default(),
+                        holder_is_alive: false,
                     }),
                     Err(malformed) => {
                         tracing::debug!(interface = link.name, error = %malformed, "packet dropped");
@@ -327,7 +331,7 @@ impl Service {
     }
 
     /// Carries an action through to its reply.
-    async fn finish(self: Arc<Self>, exchange: Exchange, mut decision: Decision) {
+    async fn finish(self: Arc<Self>, mut exchange: Exchange, mut decision: Decision) {
         let mut notices = Vec::new();
         let mut stage = Stage::InTurn;
         loop {
@@ -347,6 +351,14 @@ impl Service {
                     self.propose(&exchange, command, decision.path, &mut notices)
                         .await;
                     break;
+                }
+                Action::TakeOver(takeover) => {
+                    if let Some(reason) = self.take_over(&exchange, takeover).await {
+                        return self.silent(&exchange, reason);
+                    }
+                    exchange.holder_is_alive = true;
+                    decision = self.evaluate(&exchange, stage);
+                    continue;
                 }
                 Action::Confirm if stage == Stage::CaughtUp => {
                     return self.silent(&exchange, Reason::NotCaughtUp);
@@ -485,23 +497,6 @@ impl Service {
         }
     }
 
-    /// Records an offer or a lease in the timeline of a booting machine.
-    fn note_boot(&self, request: &Request, reply: &Reply, received: Instant) {
-        let (Some(mac), Some(step)) = (request.client.mac, boot_step(request, reply)) else {
-            return;
-        };
-        let machine = self
-            .cluster
-            .read(|state| state.machine_with_mac(mac).map(|machine| machine.uuid));
-        if let Some(machine) = machine {
-            let visit = Visit {
-                protocol: Protocol::Dhcp,
-                began: received,
-            };
-            self.options.recorder.note(machine, step, visit);
-        }
-    }
-
     fn send(
         &self,
         exchange: &Exchange,
@@ -569,20 +564,6 @@ impl Service {
                 .or_else(|_| here()),
             None => here(),
         }
-    }
-}
-
-/// The boot step that a reply is, if any. A client that has an address already only renews its lease.
-fn boot_step(request: &Request, reply: &Reply) -> Option<Step> {
-    let address = reply.yiaddr;
-    if !request.client.boots || !request.ciaddr.is_unspecified() {
-        return None;
-    }
-    match reply.kind {
-        MessageType::Offer if address.is_unspecified() => Some(Step::ProxyOffered),
-        MessageType::Offer => Some(Step::Offered { address }),
-        MessageType::Ack if !address.is_unspecified() => Some(Step::Bound { address }),
-        _ => None,
     }
 }
 

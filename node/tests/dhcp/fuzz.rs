@@ -211,6 +211,7 @@ fn take(world: &mut World, bytes: &[u8], arrival: Arrival) -> Option<(ClientKey,
         Action::Reply(reply) => *reply,
         Action::Silent(_) => return None,
         Action::Confirm => panic!("asked to confirm what is confirmed"),
+        Action::TakeOver(_) => panic!("a takeover in a subnet that has not asked for it"),
         Action::Propose(command) => {
             assert!(world.quorum, "a write without a quorum");
             let outcome = world.apply(command);

@@ -232,7 +232,7 @@ fn swallow(world: &World, bytes: &[u8], boot_server: bool) {
                 state.apply(muster_storage::Revision::new(99, 0), &entry);
                 state.take_rows().expect("rows that can be stored");
             }
-            Action::Confirm | Action::Silent(_) => {}
+            Action::Confirm | Action::Silent(_) | Action::TakeOver(_) => {}
         }
     }
 }

@@ -62,7 +62,14 @@ export interface Card {
 
 export type Plan = Pick<
   Schema['BootPlan'],
-  'target' | 'reason' | 'reason_code' | 'last_wait' | 'kernel_args_problem' | 'kernel_args_held_by' | 'files_problem'
+  | 'target'
+  | 'reason'
+  | 'reason_code'
+  | 'last_wait'
+  | 'kernel_args_problem'
+  | 'kernel_args_held_by'
+  | 'files_problem'
+  | 'dhcp_notes'
 >;
 
 /** Where a person can remove a cause. */
@@ -94,7 +101,15 @@ export function cardOf(mac: string, story: Schema['LeaseStory'], readAt: number)
 /** All that keeps a machine from booting, in the order in which it meets it. */
 export function causesOf(machine: Machine, cards: Card[], plan: Plan | undefined, now: number): Cause[] {
   const ofDhcp = refusal(machine, cards, now) ?? foreseenSilence(machine, cards);
-  return [failedRestart(machine), ofDhcp, ...(plan ? ofPlan(machine, plan) : [])].filter((it) => it !== undefined);
+  const ofBoot = plan ? [redirect(machine, plan), ...ofPlan(machine, plan)] : [];
+  return [failedRestart(machine), ofDhcp, ...ofBoot].filter((it) => it !== undefined);
+}
+
+/** Boot data that keeps an install from beginning, unless the machine has fetched its boot script all the same. */
+function redirect(machine: Machine, plan: Plan): Cause | undefined {
+  const note = plan.dhcp_notes?.find(({ code }) => code !== 'port_reservation');
+  if (!note || !isOpen(machine) || stepsOf(machine).some((step) => step.fact === 'script')) return undefined;
+  return { tone: 'late', title: 'It may not boot from this cluster', text: note.text };
 }
 
 function failedRestart(machine: Machine): Cause | undefined {

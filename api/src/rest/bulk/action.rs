@@ -17,7 +17,6 @@ use muster_types::resource::Resource;
 use muster_types::{Code, Problem};
 
 use super::super::write::permit;
-use crate::App;
 use crate::prepare::{self, Proposed, Warning};
 use crate::query::Item;
 use crate::rest::machines::bios::wanted_bios;
@@ -25,6 +24,7 @@ use crate::rest::machines::installs::labelling;
 use crate::rest::machines::{boot_iso, redfish};
 use crate::rest::objects::patch::Patch;
 use crate::rest::write::trial::{self, Report};
+use crate::{App, dhcp_notes};
 
 pub enum Action {
     Patch(Patch),
@@ -278,6 +278,9 @@ impl Action {
                 }
                 if order.virtual_media {
                     boot_iso::check(app, machine.uuid).await?;
+                } else {
+                    warnings =
+                        dhcp_notes::before_install(app, rights, machine.uuid, &order.bootenv);
                 }
                 report =
                     trial::before_install(app, rights, machine.uuid, &order.bootenv, force).await?;

@@ -30,7 +30,7 @@ use crate::rest::request::body::Document;
 use crate::rest::request::extract::Forced;
 use crate::rest::write::{AuthenticatedCaller, Caller, permit, rejected, trial, write};
 use crate::user_data::UserData;
-use crate::{App, Shared};
+use crate::{App, Shared, dhcp_notes};
 
 /// The most bytes in the params of a claim, with its keys and its user data. Clouds allow 16 to 256 KiB of user data.
 const PARAMS_MAX: usize = 256 << 10;
@@ -323,6 +323,8 @@ async fn try_out(
         let report =
             trial::before_install_with(app, rights, machine, bootenv, values, force).await?;
         warnings.extend(report.iter().flat_map(trial::Report::warnings));
+        let of_dhcp = dhcp_notes::before_install(app, rights, machine, bootenv);
+        warnings.extend(of_dhcp.iter().map(ToString::to_string));
     }
     Ok(warnings)
 }

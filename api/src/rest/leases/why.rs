@@ -20,7 +20,7 @@ use crate::access::{Access, visible};
 use crate::node::About;
 use crate::rest::lookup;
 use crate::rest::request::extract::Key;
-use crate::{App, Shared, view};
+use crate::{App, Shared, dhcp_notes, view};
 
 /// How many changes are shown, starting with the latest.
 const HISTORY_MAX: usize = 100;
@@ -75,6 +75,17 @@ pub(super) async fn get(
     let refusals = &mut answer.dhcp.refusals;
     app.cluster
         .read(|state| refusals.retain(|it| visible::leases_of(rights, state, mac(it))));
+    let heard = std::mem::take(&mut answer.dhcp.notes);
+    answer.dhcp.notes = app.cluster.read(|state| {
+        let reserved = leases
+            .iter()
+            .filter_map(|record| dhcp_notes::reserved_address(state, &record.object));
+        let asked = match about {
+            About::Address(address) => Some(address),
+            About::Mac(_) => None,
+        };
+        dhcp_notes::shown(rights, state, heard, asked.into_iter().chain(reserved))
+    });
     Ok(Json(answer))
 }
 
@@ -200,20 +211,7 @@ fn clients(
     let known = leases.iter().filter_map(|record| {
         let lease = &record.object;
         let subnet = state.subnet(&lease.subnet)?;
-        Some(DhcpClient {
-            mac: lease.mac,
-            client_id: lease.client_id.clone(),
-            boots: lease.boots,
-            link: vec![subnet.cidr.network()],
-            requested: None,
-            lease_secs: None,
-            hostname: None,
-            relay: lease.relay.clone(),
-            traits: Traits {
-                uuid: lease.uuid,
-                ..Traits::default()
-            },
-        })
+        Some(dhcp_notes::client_of(subnet, lease))
     });
     let mut clients: Vec<DhcpClient> = known.collect();
     clients.dedup();

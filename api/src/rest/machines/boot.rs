@@ -1,5 +1,6 @@
 //! What a machine would get: rendered templates, and what it boots by which rule.
 
+mod dhcp;
 mod explain;
 mod summary;
 

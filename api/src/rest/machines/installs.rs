@@ -24,7 +24,7 @@ use crate::rest::write::conditions::Conditions;
 use crate::rest::write::trial::{self};
 use crate::rest::write::{AuthenticatedCaller, permit};
 use crate::rest::{DONE, lookup};
-use crate::{App, Shared, view};
+use crate::{App, Shared, dhcp_notes, prepare, view};
 
 pub fn bind(handlers: &mut Handlers) {
     handlers.on(&api::INSTALL_MACHINE, order);
@@ -90,6 +90,18 @@ async fn order(
     }
     let report = trial::before_install(&app, caller.rights(), machine, &bootenv, force).await?;
     caller.tried(report.as_ref());
+    let mut of_dhcp = Vec::new();
+    if !virtual_media {
+        of_dhcp = prepare::told(&dhcp_notes::before_install(
+            &app,
+            caller.rights(),
+            machine,
+            &bootenv,
+        ));
+    }
+    if let Some(dry_run) = &caller.dry_run {
+        dry_run.warn(of_dhcp.clone());
+    }
     let location = location(&["machines", &object.1, "install"]);
     let outcome = conditions.write(&app, caller, object, command).await?;
     let effect = match outcome.result {
@@ -100,6 +112,7 @@ async fn order(
         Some(Effect::Install(install)) => {
             let mut body = app.cluster.read(|state| view::install(state, &install));
             body.warnings = report.map(|it| it.warnings()).unwrap_or_default();
+            body.warnings.extend(of_dhcp);
             Ok(Encoded::created(location, body))
         }
         _ => Err(Problem::new(

@@ -2,6 +2,7 @@
 
 mod beside_router;
 mod conflict;
+mod devices;
 mod foreign_server;
 mod interfaces;
 mod leader_dies;
@@ -13,5 +14,6 @@ mod old_server;
 mod protocol;
 mod race;
 mod real_clients;
+mod release;
 mod router_advertisement;
 mod routes;

@@ -16,6 +16,8 @@ pub enum Reason {
     /// Only reservations are served, and the client has none that is free. Counted as
     /// [`Self::NoAddress`].
     NoReservation,
+    /// The client takes over the reservation of its switch port, whose address is not free yet.
+    PortHandover,
     /// The client chose another server.
     ForeignServer,
     /// Without a quorum a node gives no new leases and writes nothing.
@@ -61,6 +63,7 @@ impl Reason {
             Self::Ignored => "ignored",
             Self::NoIdentifier => "no_identifier",
             Self::NoAddress | Self::NoReservation => "no_address",
+            Self::PortHandover => "port_handover",
             Self::ForeignServer => "foreign_server",
             Self::NoQuorum => "no_quorum",
             Self::NotCaughtUp => "not_caught_up",
@@ -94,6 +97,9 @@ impl Reason {
             Self::NoReservation => {
                 "the subnet's mode is `reserved-only`, and this client has no reservation, or its \
                  address is still taken"
+            }
+            Self::PortHandover => {
+                "the client takes over the address of its switch port, and gets it when it asks again"
             }
             Self::ForeignServer => {
                 "the client chose another DHCP server, which is not a node of this cluster"

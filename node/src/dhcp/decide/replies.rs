@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 
 use dhcproto::v4::MessageType;
+use muster_input::options;
 use muster_storage::model::{Lease, NodeId};
 
 use super::{Action, Case};
@@ -72,6 +73,25 @@ impl Case<'_> {
         })
     }
 
+    /// PXE 2.1 §2.2.2 and §2.2.3: boot data, and the options that loaders read. None for a client that gets no boot data.
+    pub(super) fn boot_reply(&self, kind: MessageType) -> Option<Reply> {
+        let (state, request, subnet) = (self.state, self.request, self.subnet);
+        let layers = state.layers_of(self.client, subnet);
+        let boot = parameters::boot(state, request, subnet, layers.clone(), self.view, true)?;
+        let mut for_loaders = parameters::network(state, request, subnet, &layers, self.view);
+        for_loaders.retain(|code, _| options::is_sent_by_proxy(*code));
+        Some(Reply {
+            kind,
+            server_id: self.own,
+            yiaddr: Ipv4Addr::UNSPECIFIED,
+            lease_secs: None,
+            boot: Some(boot),
+            parameters: for_loaders,
+            always_sent: parameters::always_sent(subnet),
+            nak: None,
+        })
+    }
+
     pub(super) fn nak(&self, why: Nak) -> Reply {
         Reply {
             kind: MessageType::Nak,
@@ -80,6 +100,7 @@ impl Case<'_> {
             lease_secs: None,
             boot: None,
             parameters: BTreeMap::new(),
+            always_sent: Vec::new(),
             nak: Some(why),
         }
     }
@@ -107,6 +128,7 @@ impl Case<'_> {
                 false,
             ),
             parameters: network,
+            always_sent: parameters::always_sent(self.subnet),
             nak: None,
         }
     }

@@ -19,6 +19,7 @@ use super::triage::Stage;
 use super::{Asked, Exchange, Service};
 use crate::dhcp::decide::{Action, choice, decide};
 use crate::dhcp::metrics::label;
+use crate::dhcp::no_boot_file;
 use crate::dhcp::refusals::{Refusal, Refused};
 use crate::dhcp::rendering::Rendered;
 use crate::dhcp::request::{Arrival, Relay, Request};
@@ -54,6 +55,26 @@ impl Service {
     pub(super) fn note_refusal(&self, exchange: &Exchange, refused: Refused) {
         let mut refusals = self.refusals();
         refusals.note(&exchange.request, refused, Instant::now());
+    }
+
+    /// Remembers what a client lacks although it is not refused: a boot file, or the address of its switch port.
+    pub(super) fn note_shortfalls(&self, packet: &PacketView<'_>, action: &Action) {
+        let request = packet.asked.request;
+        if request.kind != MessageType::Discover {
+            return;
+        }
+        if let Some(why) = no_boot_file::explain(request, action) {
+            self.refusals()
+                .note_no_boot_file(request, why, Instant::now());
+        }
+        if request.relay.is_some()
+            && let Some(port) = packet
+                .state
+                .taken_port(&packet.classified, packet.cluster_view.now)
+        {
+            let taken = Refused::PortTaken(port.lease.object.address);
+            self.refusals().note(request, taken, Instant::now());
+        }
     }
 
     /// Answers a peer's query for refusals. Returns false if the message is about something else.
@@ -138,6 +159,7 @@ impl Service {
             request: &request,
             hash: 0,
             rendered: &rendered,
+            holder_is_alive: false,
         };
         let packet = PacketView::new(self, state, cluster_view, asked);
         let first = packet.first();
@@ -169,6 +191,12 @@ impl Service {
                 add("outcome", "silence".into());
                 add("reason", reason.label().into());
                 add("why", reason.explain().into());
+            }
+            Action::TakeOver(takeover) => {
+                add("outcome", "pending".into());
+                add("address", takeover.address.to_string().into());
+                let why = "the client would take over the address of its switch port, unless the holder answers";
+                add("why", why.into());
             }
             Action::Confirm | Action::Propose(_) => {
                 add("outcome", "pending".into());

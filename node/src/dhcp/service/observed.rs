@@ -1,4 +1,4 @@
-//! What this node has observed: the architectures and external addresses of machines, and for
+//! What this node has observed: the boot steps, architectures and external addresses of machines, and for
 //! `muster doctor` relays and foreign DHCP servers.
 
 use std::net::Ipv4Addr;
@@ -7,7 +7,8 @@ use std::time::Instant;
 
 use dhcproto::v4::MessageType;
 use muster_storage::Command;
-use muster_storage::model::ExternalLease;
+use muster_storage::event::Subject;
+use muster_storage::model::{ExternalLease, Step};
 use muster_storage::state::State;
 
 use super::{Exchange, Service};
@@ -15,9 +16,28 @@ use crate::boot::arch;
 use crate::dhcp::firmware;
 use crate::dhcp::foreign::Intruder;
 use crate::dhcp::relays::Seen;
+use crate::dhcp::reply::Reply;
 use crate::dhcp::request::Request;
+use crate::spans::{Protocol, Visit};
 
 impl Service {
+    /// Records an offer or a lease in the timeline of a booting machine.
+    pub(super) fn note_boot(&self, request: &Request, reply: &Reply, received: Instant) {
+        let (Some(mac), Some(step)) = (request.client.mac, boot_step(request, reply)) else {
+            return;
+        };
+        let machine = self
+            .cluster
+            .read(|state| state.machine_with_mac(mac).map(|machine| machine.uuid));
+        if let Some(machine) = machine {
+            let visit = Visit {
+                protocol: Protocol::Dhcp,
+                began: received,
+            };
+            self.options.recorder.note(machine, step, visit);
+        }
+    }
+
     /// Stores the architecture that the firmware of a machine says (RFC 4578 §2.1), if it is new. No reply waits for
     /// that: a loader whose script was made too early asks for another one.
     pub(super) fn note_arch(&self, request: &Request) {
@@ -44,6 +64,25 @@ impl Service {
             && state.subnet_with(&client.link, address).is_some()
         {
             self.store(update);
+        }
+    }
+
+    /// Forgets the offer of each address that becomes free. A RELEASE reaches only one node, and an operator's deletion
+    /// none, so this follows the state. Never ends.
+    pub async fn forget_offers_of_freed_addresses(self: Arc<Self>) {
+        loop {
+            let now = self.cluster.read(State::revision);
+            let mut follow = self.cluster.follow(now).gathering_leases();
+            // If changes are missed, their offers expire by themselves.
+            while let Ok(changes) = follow.next().await {
+                for change in changes {
+                    if let Subject::Lease(lease) = &change.subject
+                        && lease.free
+                    {
+                        self.recent().forget_offer_of(lease.address);
+                    }
+                }
+            }
         }
     }
 
@@ -88,5 +127,19 @@ impl Service {
     pub fn intruders(&self) -> Vec<Intruder> {
         let mut seen = self.intruders.lock();
         seen.seen(Instant::now())
+    }
+}
+
+/// The boot step that a reply is, if any. A client that has an address already only renews its lease.
+fn boot_step(request: &Request, reply: &Reply) -> Option<Step> {
+    let address = reply.yiaddr;
+    if !request.client.boots || !request.ciaddr.is_unspecified() {
+        return None;
+    }
+    match reply.kind {
+        MessageType::Offer if address.is_unspecified() => Some(Step::ProxyOffered),
+        MessageType::Offer => Some(Step::Offered { address }),
+        MessageType::Ack if !address.is_unspecified() => Some(Step::Bound { address }),
+        _ => None,
     }
 }

@@ -137,6 +137,7 @@ impl<'a> PacketView<'a> {
             request,
             hash,
             rendered,
+            holder_is_alive,
         } = self.asked;
         let (node, cluster_view) = (self.service.node, self.cluster_view);
         let client = self.client().unwrap_or_default();
@@ -163,6 +164,7 @@ impl<'a> PacketView<'a> {
             confirmed: stage == Stage::CaughtUp,
             insist: stage > Stage::First,
             again,
+            holder_is_alive,
             live: &|it| it == node || cluster_view.live.contains(&it),
             holds: &|node, sha256| self.service.cluster.holds(node, sha256),
             lacks: &|name| self.service.loaders.lack(name),

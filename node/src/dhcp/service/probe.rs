@@ -14,7 +14,7 @@ use muster_storage::model::{AlertKind, ConflictDetection, LeaseState};
 use muster_storage::state::State;
 use muster_storage::{Mac, Rejection};
 use parking_lot::{Mutex, MutexGuard};
-use tokio::sync::mpsc;
+use tokio::sync::{Semaphore, mpsc};
 use tokio_util::sync::CancellationToken;
 
 use super::{Exchange, Service};
@@ -35,15 +35,35 @@ const OFFER_AGE_MAX: Duration = Duration::from_millis(200);
 /// How long to wait after a socket has failed.
 const PAUSE: Duration = Duration::from_secs(1);
 
+/// How often the holder of a port's address is probed, and how long each probe waits. A router may drop the first one
+/// while it looks up the host.
+const HOLDER_TRIES: u32 = 3;
+const HOLDER_TIMEOUT: Duration = Duration::from_millis(400);
+
+/// How many holders are probed at a time. Each takes a socket.
+const HOLDER_PROBES_MAX: usize = 64;
+
 /// An address to be probed, and when it was offered.
 type Due = (Instant, Ipv4Addr);
 
 /// The pending probes, and a queue for each socket.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(super) struct Prober {
     probes: Mutex<Probes>,
     ways: Mutex<HashMap<Way, mpsc::Sender<Due>>>,
     alerts: Mutex<AlertLimiter>,
+    pub holder_probes: Semaphore,
+}
+
+impl Default for Prober {
+    fn default() -> Self {
+        Self {
+            probes: Mutex::default(),
+            ways: Mutex::default(),
+            alerts: Mutex::default(),
+            holder_probes: Semaphore::new(HOLDER_PROBES_MAX),
+        }
+    }
 }
 
 impl Prober {
@@ -91,7 +111,31 @@ impl ProbeSocket {
     }
 }
 
+fn way_to_client(exchange: &Exchange) -> Way {
+    if exchange.request.relayed() {
+        Way::Echo
+    } else {
+        Way::Arp(exchange.link.index)
+    }
+}
+
 impl Service {
+    /// Whether a host on the client's link answers at an address. Unlike the probe of an offer, this waits.
+    pub(super) async fn is_in_use(exchange: &Exchange, address: Ipv4Addr) -> io::Result<bool> {
+        let socket = ProbeSocket::open(way_to_client(exchange))?;
+        for _ in 0..HOLDER_TRIES {
+            socket.probe(address)?;
+            let reply = async {
+                while socket.next().await?.1 != address {}
+                Ok(true)
+            };
+            if let Ok(answered) = tokio::time::timeout(HOLDER_TIMEOUT, reply).await {
+                return answered;
+            }
+        }
+        Ok(false)
+    }
+
     /// Queues a probe for an offered address that the client does not have yet: by ARP on the node's own link, by ICMP
     /// behind a relay.
     pub(super) fn probe(&self, state: &State, exchange: &Exchange, reply: &Reply) {
@@ -105,10 +149,7 @@ impl Service {
         if held || state.is_reserved(address) {
             return;
         }
-        let way = match request.relayed() {
-            false => Way::Arp(exchange.link.index),
-            true => Way::Echo,
-        };
+        let way = way_to_client(exchange);
         // An answer by ICMP does not say who sent it. It may come from this client, if it had the
         // address or asks for it. Firmware has only just started and does not answer yet. iPXE may:
         // it may ask again while it waits for its script.

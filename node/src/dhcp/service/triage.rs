@@ -15,7 +15,7 @@ use crate::dhcp::decide::{Action, Reason, decide_for, honoured};
 use crate::dhcp::foreign::intruder;
 use crate::dhcp::offers::{ClientHash, Notice};
 use crate::dhcp::request::Request;
-use crate::dhcp::{metrics, rank, rendering};
+use crate::dhcp::{metrics, no_boot_file, rank, rendering};
 
 /// What this node does about a packet.
 pub(super) struct Decision {
@@ -103,6 +103,10 @@ impl Service {
         self.note_choice(&packet, exchange.received);
         self.note_returned(state, exchange);
         self.note_external_lease(state, request);
+        if no_boot_file::has_no_loader(request) {
+            // The node that answers notes it again, if it still holds.
+            self.refusals().forget_no_boot_file(request);
+        }
         let rank = packet.rank();
         if rank == Some(0) {
             self.alert_intruder(state, cluster_view, exchange);
@@ -248,6 +252,7 @@ impl Service {
             )
         });
         self.note_promise(packet.state, &action);
+        self.note_shortfalls(packet, &action);
         let decision = Decision {
             action,
             path,

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr, SocketAddrV4};
 
 use dhcproto::v4::MessageType;
-use muster_node::dhcp::decide::{Action, PeerView, Reason, conclude, decide};
+use muster_node::dhcp::decide::{Action, PeerView, Reason, Takeover, conclude, decide};
 use muster_node::dhcp::reply::Reply;
 use muster_node::dhcp::request::{Arrival, Malformed, Request};
 use muster_storage::command::{Founding, PutMode};
@@ -56,6 +56,8 @@ pub struct World {
     pub claim: Claim,
     pub insist: bool,
     pub again: bool,
+    /// Whether the device that holds the address of a switch port answers probes.
+    pub holder_is_alive: bool,
 }
 
 pub fn subnet() -> Subnet {
@@ -144,6 +146,7 @@ impl World {
             claim: Claim::None,
             insist: false,
             again: false,
+            holder_is_alive: false,
         };
         world.apply(Command::Found(Box::new(Founding {
             cluster_id: uuid::Uuid::nil(),
@@ -165,6 +168,21 @@ impl World {
     }
 
     pub fn apply(&mut self, command: Command) -> Outcome {
+        self.apply_if(None, command)
+    }
+
+    /// Ends the lease of a device that has not answered, as the service does.
+    pub fn take_over(
+        &mut self,
+        Takeover {
+            address, revision, ..
+        }: Takeover,
+    ) -> Outcome {
+        assert!(self.quorum, "a takeover without a quorum");
+        self.apply_if(Some(revision), Command::EndLease { address })
+    }
+
+    fn apply_if(&mut self, if_match: Option<Revision>, command: Command) -> Outcome {
         self.index += 1;
         let entry = Entry {
             at: self.now,
@@ -172,7 +190,7 @@ impl World {
                 request: RequestId(uuid::Uuid::nil()),
                 actor: Actor("test".to_owned()),
                 origin: None,
-                if_match: None,
+                if_match,
                 overridden: Vec::new(),
                 remember: None,
                 command,
@@ -260,6 +278,7 @@ impl World {
             },
             insist: self.insist,
             again: self.again,
+            holder_is_alive: self.holder_is_alive,
             offered: self.offered,
             render: &|text| Ok(text.replace("{{ node }}", "10.77.0.1")),
         })
@@ -288,6 +307,10 @@ impl World {
             Action::Reply(reply) => Ok(Some(*reply)),
             Action::Silent(reason) => Err(reason),
             Action::Confirm => panic!("asked to confirm what is confirmed"),
+            Action::TakeOver(takeover) => {
+                self.take_over(takeover);
+                Err(Reason::PortHandover)
+            }
             Action::Propose(command) => {
                 assert!(self.quorum, "a write without a quorum: {command:?}");
                 let outcome = self.apply(command);

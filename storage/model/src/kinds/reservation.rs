@@ -102,6 +102,11 @@ impl Reservation {
         self.mac.iter().chain(&self.other_macs).copied()
     }
 
+    /// Whether it is for any client on a switch port.
+    pub fn is_for_port(&self) -> bool {
+        self.circuit_id.is_some() || self.remote_id.is_some()
+    }
+
     /// Whether it says more about its client than the address, the name and the lease time.
     pub(crate) fn may_decide_boot(&self) -> bool {
         !self.options.is_empty()
@@ -198,7 +203,7 @@ impl Kind for Reservation {
             + usize::from(self.client_id.is_some())
             + usize::from(self.machine.is_some())
             + usize::from(self.uuid.is_some())
-            + usize::from(self.circuit_id.is_some() || self.remote_id.is_some());
+            + usize::from(self.is_for_port());
         if owners != 1 {
             return vec![invalid(
                 "mac",

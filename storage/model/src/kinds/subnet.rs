@@ -14,6 +14,9 @@ use crate::values::{Class, Loaders, Pool, address};
 /// Widest pool, as a number of addresses: its bitmap is 2 MiB.
 const POOL_MAX: u32 = 1 << 24;
 
+/// The most items of `always_send`. Each reply looks them up.
+const ALWAYS_SEND_MAX: usize = 254;
+
 /// A network of machines, and how DHCP serves it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
@@ -116,6 +119,16 @@ pub struct Subnet {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     #[schemars(extend("examples" = [true]))]
     pub keep_option_66: bool,
+    /// DHCP options, by number or name, that clients get even if they do not request them. The value may be set at any
+    /// level, and a client for which none is set gets nothing.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(extend("examples" = [["150"]]))]
+    pub always_send: Vec<String>,
+    /// Whether a new device on a switch port takes over the address that is reserved for this port, if the device that
+    /// holds it no longer answers. Only for ports with one device each.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[schemars(extend("examples" = [true]))]
+    pub port_takeover: bool,
 }
 
 /// Which clients DHCP serves on a subnet.
@@ -207,6 +220,10 @@ impl Kind for Subnet {
         found.extend(Class::against_boot_file("boot_file", boot_file));
         if self.lease_secs == Some(0) {
             found.push(invalid("lease_secs", "must be at least 1"));
+        }
+        if self.always_send.len() > ALWAYS_SEND_MAX {
+            let problem = format!("can have at most {ALWAYS_SEND_MAX} items");
+            found.push(invalid("always_send", &problem));
         }
         found
     }

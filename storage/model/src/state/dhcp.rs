@@ -9,4 +9,5 @@ pub(super) mod fixed;
 pub(super) mod ipv6;
 pub(super) mod lease_import;
 pub(super) mod offer;
+pub(super) mod ports;
 pub(super) mod service_addresses;

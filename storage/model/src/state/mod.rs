@@ -36,6 +36,7 @@ pub use dhcp::fixed::{Fixed, addresses_in};
 pub use dhcp::ipv6::IPV6_SCHEMA;
 pub use dhcp::lease_import::{Adoption, Move};
 pub use dhcp::offer::{Claim, Grant, Offer, PoolUsage};
+pub use dhcp::ports::TakenPort;
 pub use discovery::{DISCOVERED_MAX, DISCOVERED_PER_MINUTE, DISCOVERY, Judgement, MachineMatch};
 pub use dns::zone_names::{ListedName, NameOwner, NameSource};
 pub use dns::zones::parents;

@@ -113,6 +113,10 @@
             </dd>
             <dt>Because</dt>
             <dd><Said text={[it.rule, it.reason].filter(Boolean).join('; ')} /></dd>
+            {#each it.dhcp_notes ?? [] as note (note.text)}
+              <dt>DHCP</dt>
+              <dd><Said text={note.text} /></dd>
+            {/each}
             {#if it.architecture}<dt>Architecture</dt>
               <dd>{it.architecture} <span class="muted">({it.architecture_reason})</span></dd>{/if}
             {#if it.uefi_loader}<dt>UEFI loader</dt>

@@ -15,8 +15,9 @@ use muster_types::values::{Fields, to_json};
 use muster_types::{Code, Problem, fields};
 use serde_json::{Map, Value, json};
 
-use super::{nodes_of, summary};
+use super::{dhcp, nodes_of, summary};
 use crate::access::{Access, visible};
+use crate::node::About;
 use crate::rest::handlers::Encoded;
 use crate::rest::lookup;
 use crate::rest::machines::boot_iso;
@@ -25,8 +26,9 @@ use crate::rest::write::trial;
 use crate::{App, Shared, auth, view};
 
 /// The parts of the answer that tell nothing about other objects than the machine.
-const OF_MACHINE: [&str; 10] = [
+const OF_MACHINE: [&str; 11] = [
     "summary",
+    "dhcp_notes",
     "last_wait",
     "mac",
     "machine",
@@ -55,6 +57,9 @@ pub async fn get(
     let (mut answer, arguments) = app.cluster.read(|state| {
         require(rights, state, &key, mac).map(|()| explain_in(state, mac, &node, &nodes))
     })?;
+    let heard = app.node.explain(About::Mac(mac), Vec::new()).await.notes;
+    app.cluster
+        .read(|state| dhcp::add_notes(rights, state, mac, heard, &mut answer));
     if !visible::booted(rights) {
         answer.reason = answer.reason.map(|_| visible::HIDDEN_REASON.to_owned());
         answer.last_wait = answer.last_wait.map(|_| visible::HIDDEN_REASON.to_owned());

@@ -2,10 +2,20 @@
 
 use muster_storage::State;
 use muster_storage::model::{Machine, ObjectKind, Settings};
+use muster_types::leases::DhcpNoteCode;
 use muster_types::machines::{BootPlan, BootTarget, WaitReason};
 
 /// The plan in one line. It says nothing that the other fields do not say, so hide those first.
 pub fn of(plan: &BootPlan) -> String {
+    let mut notes = plan.dhcp_notes.iter();
+    match notes.find(|note| note.code != DhcpNoteCode::PortReservation) {
+        Some(note) => format!("{}, but {}", at_this_cluster(plan), note.text),
+        None => at_this_cluster(plan),
+    }
+}
+
+/// What the machine does if it asks this cluster for its boot script.
+fn at_this_cluster(plan: &BootPlan) -> String {
     let name = plan.machine.as_ref().unwrap_or(&plan.mac);
     let problems = [&plan.reason, &plan.kernel_args_problem, &plan.files_problem];
     if let Some(problem) = problems.into_iter().flatten().next() {

@@ -72,7 +72,7 @@ impl State {
     }
 
     /// Tries the condition of each class.
-    fn find_classes(&self, client: &DhcpClient, subnet: &Subnet) -> Vec<Place> {
+    fn find_classes(&self, client: &Classified<'_>, subnet: &Subnet) -> Vec<Place> {
         // Those of the site are decided first, because the others may name them.
         let of_site = (0..).map(Place::Site).zip(&self.site_dhcp().classes);
         let of_subnet = (0..).map(Place::Subnet).zip(&subnet.classes);
@@ -169,11 +169,12 @@ impl State {
         client.mac.and_then(|mac| self.machine_with_mac(mac))
     }
 
-    fn meets(&self, client: &DhcpClient, subnet: &Subnet, condition: &Condition) -> bool {
+    fn meets(&self, client: &Classified<'_>, subnet: &Subnet, condition: &Condition) -> bool {
         let traits = &client.traits;
         let vendor = traits.vendor_class.as_deref();
         let users = || traits.user_classes.iter().map(String::as_str);
-        let bootenv = || self.machine_of(client).map(|machine| &machine.bootenv);
+        let stored = || Some(self.machine_of(client)?.bootenv.as_str());
+        let bootenv = || client.bootenv.or_else(stored);
         fits(&condition.vendor_classes, |wanted| {
             vendor.is_some_and(|class| like(class, wanted))
         }) && fits(&condition.user_classes, |wanted| {
@@ -189,7 +190,9 @@ impl State {
             && fits(&condition.remote_ids, |wanted| {
                 self.agent_id(client, subnet, REMOTE_ID) == Some(wanted.0.as_slice())
             })
-            && fits(&condition.bootenvs, |wanted| bootenv() == Some(wanted))
+            && fits(&condition.bootenvs, |wanted| {
+                bootenv() == Some(wanted.as_str())
+            })
             && fits(&condition.macs, |wanted| {
                 client.mac.is_some_and(|mac| wanted.fits(mac))
             })
@@ -257,6 +260,11 @@ fn like(text: &str, wanted: &str) -> bool {
         Some(start) => text.starts_with(start),
         None => text == wanted,
     }
+}
+
+/// The circuit id and the remote id in option 82. None if it names no port.
+pub(super) fn port_in(relay: &Octets) -> Option<(&[u8], Option<&[u8]>)> {
+    Some((sub_option(relay, CIRCUIT_ID)?, sub_option(relay, REMOTE_ID)))
 }
 
 /// The value of a sub-option of option 82.

@@ -28,14 +28,29 @@ struct Found {
 #[derive(Clone, Debug)]
 pub struct Classified<'a> {
     client: &'a DhcpClient,
+    /// The bootenv that counts in place of the one that its machine has now.
+    pub(super) bootenv: Option<&'a str>,
     found: Rc<RefCell<Vec<Found>>>,
 }
 
-impl Classified<'_> {
+impl<'a> Classified<'a> {
+    /// A client as it will be classified once its machine has this bootenv, if one is given.
+    pub fn with_bootenv(client: &'a DhcpClient, bootenv: Option<&'a str>) -> Self {
+        Self {
+            client,
+            bootenv,
+            found: Rc::default(),
+        }
+    }
+
     /// The same client, which now asks for another address or lease time. No class depends on these.
-    pub fn asking_as<'b>(&self, client: &'b DhcpClient) -> Classified<'b> {
+    pub fn asking_as<'b>(&self, client: &'b DhcpClient) -> Classified<'b>
+    where
+        'a: 'b,
+    {
         Classified {
             client,
+            bootenv: self.bootenv,
             found: Rc::clone(&self.found),
         }
     }
@@ -65,10 +80,7 @@ impl Classified<'_> {
 
 impl<'a> From<&'a DhcpClient> for Classified<'a> {
     fn from(client: &'a DhcpClient) -> Self {
-        Self {
-            client,
-            found: Rc::default(),
-        }
+        Self::with_bootenv(client, None)
     }
 }
 
