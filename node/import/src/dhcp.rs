@@ -113,4 +113,15 @@ pub struct Dhcp {
     pub classes: Vec<Rule>,
     pub subnets: Vec<Subnet>,
     pub global: Scope,
+    pub forced: Vec<ForcedOption>,
+}
+
+/// A statement whose option clients get without requesting it.
+#[derive(Clone, Debug)]
+pub struct ForcedOption {
+    pub code: u8,
+    /// The statement, which is also a source of the option's value.
+    pub place: Place,
+    /// What the report calls it.
+    pub subject: String,
 }

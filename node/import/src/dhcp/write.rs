@@ -6,6 +6,7 @@
 mod boot;
 mod cases;
 mod denials;
+mod forced;
 mod groups;
 mod hosts;
 mod ledger;
@@ -30,6 +31,7 @@ impl Dhcp {
     /// With `per_subnet` the settings get nothing, so other subnets of the cluster stay as they are.
     pub fn write(mut self, per_subnet: bool, site: &mut Site, report: &mut Report) {
         ledger::take_over(&mut self, report);
+        let always_sent = forced::by_subnet(&mut self, report);
         if self.subnets.is_empty() && self.hosts.is_empty() {
             return;
         }
@@ -69,7 +71,8 @@ impl Dhcp {
         };
         for (at, (subnet, sources)) in self.subnets.iter().zip(sources).enumerate() {
             let has_hosts = reservations.subnets.contains(&at);
-            if shared.write_subnet(subnet, has_hosts, site, report) {
+            let always_send = always_sent.get(at).cloned().unwrap_or_default();
+            if shared.write_subnet(subnet, has_hosts, always_send, site, report) {
                 ledger::mark(&sources, report);
             }
         }

@@ -10,14 +10,11 @@ use super::values::{self, SERVER_ADDRESS};
 use crate::Import;
 use crate::dhcp::clients::Clients;
 use crate::dhcp::values::Item;
-use crate::dhcp::{BOOT_FILE, Key, SERVER_NAME, VENDOR_OPTIONS, Values};
+use crate::dhcp::{BOOT_FILE, ForcedOption, Key, SERVER_NAME, VENDOR_OPTIONS, Values};
 use crate::report::{Field, Kind, Report};
 
 /// In a list of addresses, this stands for the old server.
 pub const ITSELF: [u8; 4] = [0; 4];
-
-/// Muster sends these to pxelinux unasked, as `dhcp-option-force` does.
-const PXELINUX: std::ops::RangeInclusive<u8> = 208..=211;
 
 /// Classless static routes, under both their codes.
 const ROUTES: [u8; 2] = [121, 249];
@@ -278,6 +275,13 @@ fn option(import: &mut Import<'_>, line: &Line) -> Option<Setting> {
     }
     if let Key::Option(code) = key {
         report_differences(line, code, &bytes, &mut import.report);
+        if line.name == "dhcp-option-force" {
+            import.dhcp.forced.push(ForcedOption {
+                code,
+                place: line.place.clone(),
+                subject: line.subject(),
+            });
+        }
     }
     setting.set(key, bytes);
     Some(setting)
@@ -303,10 +307,6 @@ fn of_vendor(import: &mut Import<'_>, class: &str, line: &Line) -> Option<Client
 
 /// Says where Muster sends an option otherwise than dnsmasq.
 fn report_differences(line: &Line, code: u8, bytes: &[u8], report: &mut Report) {
-    if line.name == "dhcp-option-force" && !PXELINUX.contains(&code) {
-        let text = "Muster sends an option only to clients that ask for it.";
-        line.differs(report, &[], text);
-    }
     if bytes.is_empty() {
         return;
     }

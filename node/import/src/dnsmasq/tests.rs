@@ -205,9 +205,24 @@ fn values_are_told_by_their_form() {
 }
 
 #[test]
+fn a_forced_option_is_always_sent() {
+    let site = Site::in_lab(&[
+        "dhcp-option-force=7,10.9.0.1",
+        "dhcp-option-force=209,menu.cfg",
+        "dhcp-option=42,10.9.0.1",
+    ]);
+    site.assert_exact();
+    assert_eq!(site.lab().always_send, [name_of(7)]);
+}
+
+#[test]
 fn what_is_not_exact_names_its_field() {
     let cases = [
-        ("dhcp-option-force=7,10.9.0.1", Field::Option(7)),
+        ("dhcp-option-force=66,boot.example", Field::Option(66)),
+        (
+            "dhcp-option-force=tag:known,7,10.9.0.1\ndhcp-option=7,10.9.0.2",
+            Field::Option(7),
+        ),
         ("dhcp-option=121,10.8.0.0/16,10.9.0.1", Field::Option(121)),
         ("dhcp-option=vendor:ap,241,10.9.0.1", Field::Option(60)),
         ("dhcp-option=67,a.cfg\ndhcp-boot=b.0", Field::Option(67)),

@@ -1,20 +1,16 @@
 //! `option-def` and `option-data`.
 
 use std::collections::BTreeMap;
-use std::ops::RangeInclusive;
 
 use super::fields;
 use crate::Import;
 use crate::dhcp::values::{self, Item, Type};
-use crate::dhcp::{Key, VENDOR_OPTIONS, Values};
+use crate::dhcp::{ForcedOption, Key, VENDOR_OPTIONS, Values};
 use crate::record::Record;
 use crate::report::{Field, Kind, Place, Report};
 
 const USUAL_SPACE: &str = "dhcp4";
 const VENDOR_SPACE: &str = "vendor-encapsulated-options-space";
-
-/// The options of pxelinux, which Muster too sends unasked (RFC 5071).
-const PXELINUX: RangeInclusive<u8> = 208..=211;
 
 /// The names that Kea does not share with ISC dhcpd.
 const OWN_NAMES: [(&str, u8); 12] = [
@@ -178,7 +174,7 @@ fn set(values: &mut Values, option: &Entry, mut parts: Vec<Entry>, import: &mut 
     if !import.may_set(option.code, &option.place, &option.subject) {
         return;
     }
-    option.report_flags(&mut import.report);
+    option.note_flags(&parts, import);
     if values.contains_key(&key) {
         let text = "The list has this option more than once. Muster sends the last value.";
         import.report.differs(&option.place, &option.subject, text);
@@ -265,13 +261,18 @@ impl Entry {
         import.option_value(outer, &self.types, &self.items, &self.place, &self.subject)
     }
 
-    fn report_flags(&self, report: &mut Report) {
+    fn note_flags(&self, parts: &[Self], import: &mut Import<'_>) {
         if self.is_never_sent {
             let text = "A stronger scope that sets this option overrides `never-send`. In Kea it does not.";
-            report.differs(&self.place, &self.subject, text);
-        } else if self.is_always_sent && !PXELINUX.contains(&self.code) {
-            let text = "Muster sends an option only to clients that ask for it.";
-            report.differs(&self.place, &self.subject, text);
+            import.report.differs(&self.place, &self.subject, text);
+        } else if self.is_always_sent {
+            // Its sub-options are sent with it.
+            let entries = std::iter::once(self).chain(parts);
+            import.dhcp.forced.extend(entries.map(|entry| ForcedOption {
+                code: self.code,
+                place: entry.place.clone(),
+                subject: entry.subject.clone(),
+            }));
         }
     }
 }

@@ -217,16 +217,37 @@ fn only_what_kea_refuses_is_an_error() {
 }
 
 #[test]
+fn always_send_goes_to_the_subnets_that_have_the_option() {
+    let option =
+        |name, is_forced| json!({"name": name, "data": "10.9.0.1", "always-send": is_forced});
+    let lab = subnet_with("option-data", json!([option("log-servers", true)]));
+    let mut server = json!({"option-data": [option("ntp-servers", true)], "subnet4": [lab, {"subnet": "10.0.1.0/24"}]});
+    let site = Site::of(server.clone());
+    site.assert_exact();
+    let name = muster_input::options::name_of;
+    assert_eq!(site.subnet()["always_send"], json!([name(42), name(7)]));
+    assert_eq!(
+        site.object("cidr", "10.0.1.0/24")["always_send"],
+        json!([name(42)])
+    );
+
+    server["subnet4"][1]["option-data"] = json!([option("log-servers", false)]);
+    let site = Site::of(server);
+    assert_eq!(site.warnings(), [(Kind::Differs, vec![Field::Option(7)])]);
+    assert_eq!(site.subnet()["always_send"], json!([name(42)]));
+}
+
+#[test]
 fn what_is_not_exact_names_its_fields() {
     let ntp = json!({"name": "ntp-servers", "data": "10.9.0.1"});
     let pools = json!([{"pool": "10.0.0.64/27", "option-data": [ntp]}, {"pool": "10.0.0.128/27"}]);
-    let log = json!({"name": "log-servers", "data": "10.9.0.1", "always-send": true});
+    let name = json!({"name": "host-name", "data": "a", "always-send": true});
     for (name, value, field) in [
         ("max-valid-lifetime", json!(8000), Field::LeaseTime),
         ("renew-timer", json!(300), Field::Option(58)),
         ("t2-percent", json!(0.9), Field::Option(59)),
         ("server-hostname", json!("boot"), Field::ServerName),
-        ("option-data", json!([log]), Field::Option(7)),
+        ("option-data", json!([name]), Field::Option(12)),
         ("pools", pools, Field::Option(42)),
         (
             "relay",

@@ -48,6 +48,7 @@ pub fn dissolve(dhcp: &mut Dhcp) {
         classes,
         subnets,
         global,
+        ..
     } = dhcp;
     let none = Values::new();
     groups.move_rules(classes, hosts, &|_| Some((Vec::new(), &none)));

@@ -2,6 +2,7 @@
 
 use std::net::Ipv4Addr;
 
+use muster_input::options;
 use muster_model::{self as model, ConflictDetection, Object, ObjectKind, SubnetMode};
 
 use super::boot::{BootData, FILE_OPTION, keeps_boot_data};
@@ -41,6 +42,7 @@ impl Shared {
         &mut self,
         old: &Subnet,
         has_hosts: bool,
+        always_send: Vec<String>,
         site: &mut Site,
         report: &mut Report,
     ) -> bool {
@@ -70,6 +72,7 @@ impl Shared {
             classes: list.finish(),
             boot_data_for_all: old.service == Service::Addresses && boot.is_set,
             keep_option_66: keeps_boot_data(old) && boot.has_server_name,
+            always_send,
             ..fields
         };
         report.decides(&old.place, &[Field::Everything]);
@@ -140,7 +143,7 @@ impl Shared {
         }
         for (key, usual) in [
             (MASK, old.cidr.netmask()),
-            (BROADCAST, old.cidr.broadcast()),
+            (BROADCAST, options::broadcast_address(old.cidr)),
         ] {
             let is_usual = values
                 .get(&key)
