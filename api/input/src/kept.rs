@@ -138,6 +138,7 @@ pub fn newer_fields(kind: ObjectKind) -> &'static [&'static str] {
             "dns_forwarders",
             "protect_in_use",
             "record_consoles",
+            "tftp_mtu",
         ],
         ObjectKind::Bootenv => &["named_initrds", "final_file"],
         ObjectKind::Param => &["purpose"],
