@@ -50,6 +50,15 @@ impl Settings {
         sees_icmp: false,
     };
 
+    /// UEFI firmware, which gives up after 24 s.
+    pub const OVMF: Self = Self {
+        block: 1468,
+        window: 4,
+        probes: true,
+        waits: &[Duration::from_secs(4); 6],
+        sees_icmp: true,
+    };
+
     /// For tests that are not about time-outs. Blocks fill an Ethernet frame.
     pub const PATIENT: Self = Self {
         block: 1468,

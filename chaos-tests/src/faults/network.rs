@@ -4,6 +4,7 @@
 
 use anyhow::Result;
 
+use crate::lab::cluster::Cluster;
 use crate::lab::{Host, Lab};
 
 /// An active fault.
@@ -36,6 +37,18 @@ pub fn cut_between(a: &Host, b: &Host) -> Result<Fault> {
             format!("iifname {other} oifname {one} drop"),
         ],
     )
+}
+
+/// Drops every frame between a node and the other nodes; machines still reach all of them.
+pub fn cut_from_peers(cluster: &Cluster, node: usize) -> Result<Fault> {
+    let own = cluster.node(node).name();
+    let peers = cluster.nodes().iter().map(|peer| peer.name());
+    let rules: Vec<String> = peers
+        .filter(|peer| *peer != own)
+        .flat_map(|peer| [(own, peer), (peer, own)])
+        .map(|(from, to)| format!("iifname {from} oifname {to} drop"))
+        .collect();
+    Fault::new(cluster.lab(), &rules)
 }
 
 /// Drops every frame that `from` sends to `to`, and none the other way.

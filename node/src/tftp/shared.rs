@@ -1,6 +1,7 @@
 //! TFTP on a service address. All packets use port 69, and nodes tell each other how far each transfer is. So the next
 //! holder of the address can go on with it (ADR 29).
 
+mod quorum_check;
 mod session;
 
 use std::collections::HashMap;
@@ -22,6 +23,7 @@ use super::transfer::{ACTIVE_MAX, Active};
 use crate::boot::{Tree, metrics};
 use crate::gossip::Gossip as _;
 use crate::service_address::ServiceAddresses;
+use quorum_check::QuorumCheck;
 use session::{Progress, Session, Start};
 
 /// How often the server looks whether this node has taken or lost the address.
@@ -55,6 +57,7 @@ pub(super) struct Server {
     tree: Tree,
     active: Active,
     block_limit: BlockLimit,
+    quorum_check: QuorumCheck,
     running: HashMap<SocketAddr, Running>,
     /// The transfers of other nodes.
     heard: HashMap<SocketAddr, Heard>,
@@ -81,6 +84,7 @@ impl Server {
             tree: tree.clone(),
             active: active.clone(),
             block_limit: block_limit.clone(),
+            quorum_check: QuorumCheck::default(),
             running: HashMap::new(),
             heard: HashMap::new(),
         })
@@ -107,20 +111,24 @@ impl Server {
                     held = holds;
                     self.running.retain(|_, it| !it.acks.is_closed());
                     self.heard.retain(|_, it| it.at.elapsed() < FORGOTTEN);
+                    self.quorum_check.forget_old();
                 }
             }
         }
     }
 
     /// Goes on with the transfers of dead nodes, or with all. GRUB never repeats an acknowledgement, so this node has to
-    /// speak first.
+    /// speak first, unless the client may lack the options: it would misread the blocks.
     fn take_over(&mut self, all: bool) {
         let peers = self.tree.cluster().peers();
-        let left = self
+        let is_live = |node| peers.iter().any(|peer| peer.id == node && peer.live);
+        let left: Vec<SocketAddr> = self
             .heard
-            .iter()
-            .filter(|(_, it)| all || !peers.iter().any(|peer| peer.id == it.node && peer.live));
-        for client in Vec::from_iter(left.map(|(client, _)| *client)) {
+            .values()
+            .filter(|heard| (all || !is_live(heard.node)) && !heard.progress.is_negotiating)
+            .map(|heard| heard.progress.client)
+            .collect();
+        for client in left {
             self.resume(client);
         }
     }

@@ -102,10 +102,16 @@ async fn every_url_that_was_asked_for_is_given_or_refused() {
                 false => "HTTP/1.1 200 ",
             };
             assert!(answer.starts_with(expected), "{capture}: {text}{answer}");
-            assert!(answer.contains("content-length: "), "{answer}");
-            if text.contains("UefiHttpBoot") {
+            let is_uefi = text.contains("UefiHttpBoot");
+            let length = if is_uefi {
+                "Content-Length: "
+            } else {
+                "content-length: "
+            };
+            assert!(answer.contains(length), "{answer}");
+            if is_uefi {
                 assert!(
-                    answer.contains("content-type: application/efi\r\n"),
+                    answer.contains("Content-Type: application/efi\r\n"),
                     "{answer}"
                 );
                 let (_, body) = answer.split_once("\r\n\r\n").unwrap();

@@ -71,14 +71,6 @@ const FEATURES: [u8; 39] = [
     24, 1, 1, 25, 1, 1, 36, 1, 1, 39, 1, 1,
 ];
 
-const TFTP_OVMF: tftp::Settings = tftp::Settings {
-    block: 1468,
-    window: 4,
-    probes: true,
-    waits: &[secs(4); 6],
-    sees_icmp: true,
-};
-
 /// The HTTP time-outs of OVMF. It tries to connect for the whole time of a boot entry.
 const HTTP_OVMF: Timeouts = Timeouts {
     connect: secs(62),
@@ -270,7 +262,7 @@ impl<'a> Machine<'a> {
         let octets = match (entry, self.model.is_bios()) {
             (Entry::Http, _) => self.load_by_http(ack.address(), &file)?,
             (_, true) => tftp::read(ack.address(), server, &file, &tftp::Settings::IPXE)?,
-            (_, false) => tftp::read(ack.address(), server, &file, &TFTP_OVMF)?,
+            (_, false) => tftp::read(ack.address(), server, &file, &tftp::Settings::OVMF)?,
         };
         ensure!(!ipxe::is_script(&octets), "{file} is no loader");
         ensure!(!octets.is_empty(), "{file} is empty");

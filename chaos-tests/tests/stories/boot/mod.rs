@@ -7,3 +7,4 @@ mod fleet;
 mod installs;
 mod iso_from_peers;
 mod small_mtu;
+mod split;

@@ -42,12 +42,69 @@ fn come_up(cases: &[(Mode, Moment, Failure)], service_address: bool) -> Result<(
 }
 
 mod long {
+    use anyhow::Context as _;
+    use muster_chaos::faults::network;
+    use muster_chaos::lab::cluster::Cluster;
     use muster_chaos::lab::controllers::Controllers;
+    use muster_chaos::lab::machine::{Firmware, Machine};
     use muster_chaos::lab::{content, service_address, wait_until};
+    use muster_chaos::matrix::traffic::Sniffer;
 
     use super::*;
     use crate::power::{bmc_set, machines};
-    use crate::with_logs;
+    use crate::{TIMEOUT, with_logs};
+
+    /// The node is cut off from everything or only from its peers, at its OFFER or at the firmware's REQUEST. The MAC
+    /// decides which node that is, so it holds the virtual IP in some boots.
+    #[test]
+    #[ignore = "needs the lab"]
+    fn uefi_gets_its_loader_although_the_node_that_it_chose_is_cut_off() -> Result<()> {
+        let cluster = Cluster::found(3)?;
+        with_logs(&cluster, || {
+            cluster.apply(content::SUBNET)?;
+            service_address::set(&cluster)?;
+            for boot in 0..20 {
+                let (from_peers_only, at_request) = (boot % 2 == 1, boot % 4 >= 2);
+                let mac = format!("52:54:00:00:02:{boot:02x}");
+                cut_off_chosen_node(&cluster, &mac, from_peers_only, at_request)
+                    .with_context(|| format!("boot {boot}"))?;
+                cluster.wait_settled(TIMEOUT)?;
+            }
+            Ok(())
+        })
+    }
+
+    fn cut_off_chosen_node(
+        cluster: &Cluster,
+        mac: &str,
+        from_peers_only: bool,
+        at_request: bool,
+    ) -> Result<()> {
+        let holder = service_address::holder(cluster)?;
+        let mut machine = Machine::boot(cluster.lab(), Firmware::Uefi, mac)?;
+        let sniffer = Sniffer::new(machine.listen()?);
+        // The transfer outlasts the pause between two announcements of the virtual IP.
+        machine.slow_link(1)?;
+        let chosen = wait_until("the firmware to choose a node", BOOT, || {
+            let traffic = sniffer.traffic();
+            let is_due = !at_request || traffic.asked > 1;
+            Ok(traffic.offers.first().copied().filter(|_| is_due))
+        })?;
+        let node = cluster.node_at(chosen).context("an OFFER of no node")?;
+        let _cut = if from_peers_only {
+            network::cut_from_peers(cluster, node)?
+        } else {
+            network::cut(cluster.node(node).host())?
+        };
+        let is_holder = node == holder;
+        println!(
+            "{mac}: holder {is_holder}, from peers only {from_peers_only}, at REQUEST {at_request}"
+        );
+        // A failed PXE entry would be followed by HTTP Boot, which prints another text.
+        machine
+            .wait_for("NBP file downloaded successfully", TIMEOUT)
+            .map(drop)
+    }
 
     /// UEFI never resumes a download by HTTP, and this machine has no other boot entry.
     #[test]

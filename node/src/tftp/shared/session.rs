@@ -13,6 +13,7 @@ use tokio::sync::mpsc;
 use tokio::time::{Instant, timeout_at};
 
 use super::Server;
+use super::quorum_check::QuorumCheck;
 use crate::boot::{Content, Problem, Reader, Requester, Source, Tree, metrics};
 use crate::gossip::Gossip;
 use crate::spans::{Protocol, Visit};
@@ -41,6 +42,9 @@ pub struct Progress {
     pub server: IpAddr,
     pub client: SocketAddr,
     pub is_over: bool,
+    /// Whether the client has yet to acknowledge the options. Nodes of 0.5.0 do not say this.
+    #[serde(default)]
+    pub is_negotiating: bool,
     path: String,
     /// Nodes of 0.5.0 do not say this.
     #[serde(default)]
@@ -61,6 +65,7 @@ impl Progress {
             server,
             client,
             is_over: true,
+            is_negotiating: false,
             path,
             mode: Mode::Octet,
             etag,
@@ -83,7 +88,7 @@ pub enum Start {
 
 /// Why a transfer ends early.
 enum End {
-    /// The client is silent here. It may be talking to another holder.
+    /// The client is silent here, or is left without an answer. It may be talking to another holder.
     Silence,
     /// The client is told this.
     Refused(Refusal),
@@ -100,6 +105,7 @@ pub struct Session {
     client: SocketAddr,
     socket: Arc<UdpSocket>,
     tree: Tree,
+    quorum_check: QuorumCheck,
     acks: mpsc::Receiver<u16>,
     /// Whether peers know of it.
     is_known: bool,
@@ -114,6 +120,7 @@ impl Session {
             client,
             socket: Arc::clone(&server.socket),
             tree: server.tree.clone(),
+            quorum_check: server.quorum_check.clone(),
             acks,
             is_known: false,
             is_guess: false,
@@ -161,10 +168,12 @@ impl Session {
 
     /// Opens the file, and agrees on the options.
     async fn begin(&mut self, request: Request) -> Result<(Content, Progress), End> {
+        let received = Instant::now();
         let content = self.find(&request.path, request.mode).await?;
         let granted = request.granted(content.length);
-        let progress = Progress {
+        let mut progress = Progress {
             is_over: false,
+            is_negotiating: granted.is_some(),
             path: request.path,
             mode: request.mode,
             etag: content.etag.clone(),
@@ -178,18 +187,30 @@ impl Session {
             window: request.window.unwrap_or(1),
             ..Progress::over(self.server, self.client)
         };
+        // The peers hear of the transfer while the quorum is asked, and so before the client does.
         progress.tell(self.tree.cluster());
         self.is_known = true;
+        let (cluster, client) = (self.tree.cluster(), self.client.ip());
+        let check = &self.quorum_check;
+        if !check
+            .admits(cluster, client, &progress.path, received)
+            .await
+        {
+            return Err(End::Silence);
+        }
         if let Some(granted) = granted {
             self.exchange(&[granted].into(), |block| (block == 0).then_some(0))
                 .await?;
+            progress.is_negotiating = false;
+            progress.tell(self.tree.cluster());
         }
         Ok((content, progress))
     }
 
     /// Opens the same bytes that the other node has sent. The options are not sent again: GRUB would take that for the
     /// beginning of the file.
-    async fn reopen(&self, progress: Progress) -> Result<(Content, Progress), End> {
+    async fn reopen(&self, mut progress: Progress) -> Result<(Content, Progress), End> {
+        progress.is_negotiating = false;
         let content = match &progress.text {
             Some(text) => Content::of_text(text.clone()),
             None => self.find(&progress.path, progress.mode).await?,
