@@ -27,6 +27,19 @@ impl NodeView {
         }
     }
 
+    /// The node as a machine sees it that has only IPv6. For any other machine it stays as it is.
+    #[must_use]
+    pub fn seen_by(&self, state: &State, machine: &Machine) -> Self {
+        let ipv6 = state.addresses6_of(machine).first().copied();
+        let ipv6 = ipv6.filter(|_| state.address_of_machine(machine, state.time()).is_none());
+        let address =
+            ipv6.and_then(|client| state.node_address6(state.member_named(&self.name)?, client));
+        Self {
+            address: address.map_or(self.address, IpAddr::V6),
+            ..self.clone()
+        }
+    }
+
     /// Base URL of the boot service, without a slash at the end.
     pub fn url(&self) -> String {
         format!("http://{}", SocketAddr::new(self.address, self.boot_port))

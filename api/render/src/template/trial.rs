@@ -247,7 +247,9 @@ impl<'a> Overlay<'a> {
         nodes: &[NodeView],
         keyring: Option<&Keyring>,
     ) -> Option<Case> {
-        let mut case = self.texts(machine, node, nodes, keyring)?;
+        let seen = |node: &NodeView| node.seen_by(self.state, machine);
+        let (node, nodes): (_, Vec<_>) = (seen(node), nodes.iter().map(seen).collect());
+        let mut case = self.texts(machine, &node, &nodes, keyring)?;
         if case.texts.iter().any(|text| text.place == KERNEL_ARGS) {
             let bootenv = self.get::<Bootenv>(&machine.bootenv);
             case.loaders = bootenv.map(|it| Loaders::of(self.state, it, machine, node.address));

@@ -63,6 +63,7 @@ async fn invite(
             .rights()
             .require(Verb::Run, &Target::machine(machine))?;
         let arch = state.arch_of(Some(machine));
+        let nodes: Vec<_> = nodes.iter().map(|node| node.seen_by(state, machine)).collect();
         let command = agent::command(state, (machine, arch), &nodes, "$MUSTER_TOKEN", "install");
         let lacking = || {
             Problem::new(

@@ -170,6 +170,15 @@ fn dhcrelay_needs_only_the_virtual_ip_and_dual_stack_nodes_name_their_ipv6_addre
                 );
                 Ok(Some(()))
             })?;
+            cluster.upload_agent()?;
+            wait_until("an enrollment by IPv6", TIMEOUT, || {
+                let command = cluster.enrollment("m1")?;
+                ensure!(
+                    command.contains("[2001:db8:77::11]") && !command.contains("10.77."),
+                    "{command}"
+                );
+                Ok(Some(()))
+            })?;
             let authority = cluster.node(0).data_dir().join("ca.pem");
             for address in [10, 11, 12, 13] {
                 wait_until("a certificate with the IPv6 address", TIMEOUT, || {
