@@ -10,7 +10,9 @@ use muster_input::options;
 use muster_storage::State;
 use muster_storage::access::Rights;
 use muster_storage::command::{DhcpClient, Traits};
-use muster_storage::model::{Arch, ClientKey, Loader, Mac, Machine, Subnet, SubnetMode};
+use muster_storage::model::{
+    Arch, ClientKey, Loader, Mac, Machine, RecordValue, Subnet, SubnetMode,
+};
 use muster_storage::state::{Classified, Layer, LayerSource};
 use muster_types::leases::{DhcpNote, DhcpNoteCode};
 
@@ -193,6 +195,18 @@ fn is_other_server(state: &State, host: &str) -> bool {
     options::is_host_name(host)
         && state.member_named(label).is_none()
         && !site_names.any(|name| name.eq_ignore_ascii_case(host))
+        && !resolves_to_cluster(state, &host.to_ascii_lowercase())
+}
+
+/// Whether a zone of the site gives a name the address of a node or a virtual IP.
+fn resolves_to_cluster(state: &State, name: &str) -> bool {
+    let records = state
+        .zone_of(name)
+        .and_then(|zone| state.records_of(zone, name, None, state.time()));
+    records
+        .into_iter()
+        .flatten()
+        .any(|record| matches!(record, RecordValue::A(address) if state.is_own_address(address)))
 }
 
 /// One way to boot one NIC.
@@ -258,7 +272,8 @@ fn links<'a>(state: &'a State, macs: &[Mac], machine: Option<&'a Machine>) -> Ve
         .iter()
         .filter_map(|mac| Some((*mac, subnet_of(last_address(*mac)?)?)))
         .collect();
-    if links.is_empty() {
+    let has_ipv6 = machine.is_some_and(|machine| !state.addresses6_of(machine).is_empty());
+    if links.is_empty() && !has_ipv6 {
         let of_macs = macs.iter().filter_map(|mac| state.reserved_for_mac(*mac));
         let reserved = machine
             .into_iter()
@@ -268,8 +283,11 @@ fn links<'a>(state: &'a State, macs: &[Mac], machine: Option<&'a Machine>) -> Ve
             0 => matches!(subnet.mode, SubnetMode::Full | SubnetMode::Proxy),
             _ => reserved.iter().any(|address| subnet.cidr.contains(address)),
         };
-        let subnets = state.all::<Subnet>().filter(may_be_there);
-        let all = subnets.flat_map(|subnet| macs.iter().map(move |mac| (*mac, subnet)));
+        let subnets: Vec<&Subnet> = state.all::<Subnet>().filter(may_be_there).collect();
+        // The first NIC is tried in all subnets before the limit is reached.
+        let all = macs
+            .iter()
+            .flat_map(|mac| subnets.iter().map(move |subnet| (*mac, *subnet)));
         links.extend(all.take(LINKS_MAX));
     }
     links.retain(|(_, subnet)| subnet.mode != SubnetMode::Off);
