@@ -6,8 +6,9 @@ use tokio::io::AsyncReadExt as _;
 use super::packet::Mode;
 use crate::boot::{Content, Problem, Requester, Source, Target, Tree, metrics, without_token};
 
-/// The longest file for `netascii`. It is converted in memory, because a client may ask for its size first.
-const NETASCII_MAX: u64 = 1 << 20;
+/// The longest file for `netascii`. It is converted in memory, because a client may ask for its size first, and each
+/// transfer keeps its copy.
+const NETASCII_MAX: u64 = 256 << 10;
 
 /// Why a client does not get a file. It is told this.
 #[derive(Debug, thiserror::Error)]

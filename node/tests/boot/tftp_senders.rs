@@ -193,7 +193,7 @@ async fn text_is_converted_for_netascii() {
 async fn what_cannot_be_sent_in_a_mode_is_refused_with_advice() {
     let (site, servers) = senders().await;
     site.artifact("binary", b"MZ\r\n\0\n").await;
-    site.artifact("long", &vec![b'x'; (1 << 20) + 1]).await;
+    site.artifact("long", &vec![b'x'; (256 << 10) + 1]).await;
     for server in servers {
         for (mode, path) in [
             ("netascii", "artifacts/binary"),
