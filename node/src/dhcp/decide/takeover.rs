@@ -5,8 +5,8 @@
 
 use std::net::Ipv4Addr;
 
-use muster_storage::Revision;
 use muster_storage::model::{ConflictDetection, LeaseState, Reservation};
+use muster_storage::{Command, Proposal, Revision};
 
 use super::{Action, Case, Reason};
 
@@ -23,6 +23,18 @@ pub struct Takeover {
     pub revision: Revision,
     /// Whether the address is probed first.
     pub probes: bool,
+}
+
+impl Takeover {
+    /// The proposal that ends the lease, unless that was written since. `propose` makes one of this node.
+    pub fn proposal(self, propose: impl FnOnce(Command) -> Proposal) -> Proposal {
+        Proposal {
+            if_match: Some(self.revision),
+            ..propose(Command::EndLease {
+                address: self.address,
+            })
+        }
+    }
 }
 
 impl Case<'_> {

@@ -1,7 +1,5 @@
 //! Carries out the takeover of a switch port: probes the old device, and ends its lease if it does not answer.
 
-use muster_storage::{Command, Proposal};
-
 use super::{COMMIT_TIMEOUT, Exchange, Service};
 use crate::dhcp::decide::{Reason, Takeover};
 
@@ -26,10 +24,7 @@ impl Service {
                 }
             }
         }
-        let proposal = Proposal {
-            if_match: Some(takeover.revision),
-            ..self.cluster.own_proposal(Command::EndLease { address })
-        };
+        let proposal = takeover.proposal(|command| self.cluster.own_proposal(command));
         let outcome =
             match tokio::time::timeout(COMMIT_TIMEOUT, self.cluster.propose(proposal)).await {
                 Ok(Ok(outcome)) => outcome,

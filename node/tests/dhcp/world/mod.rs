@@ -69,6 +69,18 @@ pub fn subnet() -> Subnet {
     .unwrap()
 }
 
+fn proposal(command: Command) -> Proposal {
+    Proposal {
+        request: RequestId(uuid::Uuid::nil()),
+        actor: Actor("test".to_owned()),
+        origin: None,
+        if_match: None,
+        overridden: Vec::new(),
+        remember: None,
+        command,
+    }
+}
+
 fn member(name: &str, address: Ipv4Addr, max_schema: u16) -> Member {
     Member {
         id: NodeId(0),
@@ -168,33 +180,20 @@ impl World {
     }
 
     pub fn apply(&mut self, command: Command) -> Outcome {
-        self.apply_if(None, command)
+        self.commit(proposal(command))
     }
 
     /// Ends the lease of a device that has not answered, as the service does.
-    pub fn take_over(
-        &mut self,
-        Takeover {
-            address, revision, ..
-        }: Takeover,
-    ) -> Outcome {
+    pub fn take_over(&mut self, takeover: Takeover) -> Outcome {
         assert!(self.quorum, "a takeover without a quorum");
-        self.apply_if(Some(revision), Command::EndLease { address })
+        self.commit(takeover.proposal(proposal))
     }
 
-    fn apply_if(&mut self, if_match: Option<Revision>, command: Command) -> Outcome {
+    fn commit(&mut self, proposal: Proposal) -> Outcome {
         self.index += 1;
         let entry = Entry {
             at: self.now,
-            proposals: vec![Proposal {
-                request: RequestId(uuid::Uuid::nil()),
-                actor: Actor("test".to_owned()),
-                origin: None,
-                if_match,
-                overridden: Vec::new(),
-                remember: None,
-                command,
-            }],
+            proposals: vec![proposal],
         };
         let revision = Revision::new(self.index, 0);
         let (outcome, _) = self.state.apply(revision, &entry).remove(0);
