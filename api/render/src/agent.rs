@@ -74,9 +74,15 @@ pub fn command(
             .map(|it| SocketAddr::new(it.address, it.boot_port).to_string()),
     );
     let tls = Vec::from_iter(nodes.iter().filter_map(|it| it.https_url(state)));
+    // Neither `no_proxy` nor the `/dev/tcp` of bash takes an IPv6 address in brackets.
+    let unbracket = if nodes.iter().any(|node| node.address.is_ipv6()) {
+        "h=${h#[}; h=${h%]}; "
+    } else {
+        ""
+    };
     Some(format!(
         "{}; f=$(mktemp /usr/local/sbin/.muster-agent.XXXXXX 2>/dev/null || mktemp); {FETCH}; ok() {{ sha256sum \"$f\" | grep -q ^$d; }}; \
-         for n in \"{}\"; do h=${{n%:*}} p=${{n##*:}}; get \"http://$n/artifacts/$a?sha256=$d\" 2>/dev/null; ok && break; done; \
+         for n in \"{}\"; do h=${{n%:*}} p=${{n##*:}}; {unbracket}get \"http://$n/artifacts/$a?sha256=$d\" 2>/dev/null; ok && break; done; \
          ok || {{ rm -f \"$f\"; echo \"muster: no node has sent the agent\" >&2; exit 1; }}; chmod 700 \"$f\"; \
          MUSTER_NODES={} MUSTER_CA_SHA256={ca} MUSTER_MACHINE={} MUSTER_TOKEN=\"{token}\" \"$f\" {verb}; s=$?; rm -f \"$f\"; exit $s",
         choice(state),

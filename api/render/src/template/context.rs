@@ -222,6 +222,7 @@ impl RenderContext<'_> {
         let subnet = state.subnet6_with(address)?;
         Some(without_nulls(json!({
             "address": address,
+            "mac": state.nic_at6(address),
             "prefix_length": subnet.cidr.prefix_len(),
             "dns_servers": subnet.dns_servers,
             "domain_name": subnet.domain_name,
