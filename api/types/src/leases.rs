@@ -8,6 +8,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
+use crate::dhcp::Dhcp6Answer;
 use crate::endpoint::Needs::{OfKind, Right};
 use crate::endpoint::{Dry, Endpoint, delete, get, post};
 use crate::objects::{ETAG, Stored};
@@ -155,6 +156,8 @@ answers! {
         pub history: Vec<LeaseChange>,
         /// How far back the history goes.
         pub history_since: Option<Time>,
+        /// What DHCPv6 would give the NIC in each IPv6 subnet. The subnet in which it was last comes first.
+        pub dhcp6?: Vec<Dhcp6Answer>,
         /// What the DHCP servers say.
         #[serde(flatten)]
         pub dhcp: DhcpStory,

@@ -213,6 +213,11 @@ fn for_people(key: &str, story: &LeaseStory) -> String {
             it("why")
         )
     });
+    text += &section(
+        "DHCPv6 now (an address follows from prefix and MAC, and has no lease)",
+        &story.dhcp6,
+        &["subnet6", "address6", "last_seen_here", "why"],
+    );
     text += &lines("Refused lately", &story.dhcp.refusals, |it| {
         format!(
             "{}, {} s ago, {} times: {} for {} from {}: {}; {}",

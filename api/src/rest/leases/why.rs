@@ -1,6 +1,6 @@
 //! Explains why a client has its address, or has none.
 
-use std::net::Ipv4Addr;
+use std::net::IpAddr;
 use std::sync::Arc;
 
 use axum::Json;
@@ -37,8 +37,13 @@ pub(super) async fn get(
     Key(key): Key,
 ) -> Result<Json<LeaseStory>, Problem> {
     let rights = &access.rights;
-    let about = match (key.parse::<Ipv4Addr>(), key.parse::<Mac>()) {
-        (Ok(address), _) => About::Address(address),
+    let about = match (key.parse::<IpAddr>(), key.parse::<Mac>()) {
+        (Ok(IpAddr::V4(address)), _) => About::Address(address),
+        (Ok(IpAddr::V6(_)), _) => {
+            return Err(app
+                .cluster
+                .read(|state| lookup::no_lease(rights, state, &key)));
+        }
         (_, Ok(mac)) => About::Mac(mac),
         _ => {
             let card = app.cluster.read(|state| lookup::card(rights, state, &key));
@@ -178,6 +183,12 @@ fn story(
             .filter_map(|it| visible::lease(rights, state, it))
             .collect(),
         reservations: reserved.map(Fields).collect(),
+        dhcp6: match about {
+            About::Mac(mac) if visible::leases_of(rights, state, Some(mac)) => {
+                view::dhcp6_answers(rights, state, mac)
+            }
+            About::Mac(_) | About::Address(_) => Vec::new(),
+        },
         history,
         history_since: kept().next().map(|oldest| oldest.at.into()),
         ..LeaseStory::default()
