@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use muster_render::agent;
 use muster_storage::model::{
-    Arch, BmcCause, DiscoveryRule, HealthLevel, JobPhase, Machine, PoolPhase, Subnet,
+    Arch, BmcCause, DiscoveryRule, HealthLevel, JobPhase, Machine, ObjectKind, PoolPhase,
 };
 use muster_storage::state::{Budget, DISCOVERY, PendingAction};
 use muster_storage::{State, Timestamp};
@@ -27,7 +27,7 @@ pub struct Machines {
     /// Each model whose machines differ in a firmware, with the component and the number of versions.
     pub mixed_firmware: Vec<(String, String, usize)>,
     /// The subnets with discovery, if nothing is there to boot.
-    pub without_medium: Vec<String>,
+    pub without_medium: Vec<(ObjectKind, String)>,
     /// The machines of each architecture that has no agent, if another one has.
     pub without_agent: BTreeMap<Arch, Vec<String>>,
     /// Whether there are rules, and no subnet has discovery.
@@ -153,12 +153,11 @@ impl Machines {
                 known.0.push(name.clone());
             }
         }
-        let discovering = Vec::from_iter(
-            state
-                .all::<Subnet>()
-                .filter(|it| it.discovery)
-                .map(|it| it.name.clone()),
-        );
+        let discovering: Vec<(ObjectKind, String)> = state
+            .boot_subnets()
+            .filter(|subnet| subnet.discovery)
+            .map(|subnet| (subnet.kind, subnet.name.to_owned()))
+            .collect();
         let has_rules = state.all::<DiscoveryRule>().next().is_some();
         Self {
             is_paused: state.is_paused()

@@ -64,8 +64,8 @@ pub fn findings(facts: &Machines) -> Vec<Finding> {
         )
         .about("machine", name.as_str())
     });
-    let without_medium = facts.without_medium.iter().take(MANY).map(|subnet| {
-        let finding = format!("subnet `{subnet}` has discovery, but there is no discovery system");
+    let without_medium = facts.without_medium.iter().take(MANY).map(|(kind, name)| {
+        let finding = format!("{kind} `{name}` has discovery, but there is no discovery system");
         warning(
             "discovery",
             finding,
