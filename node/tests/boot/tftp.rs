@@ -8,6 +8,8 @@ use crate::support::quorum::Questions;
 use crate::support::tftp::{Client, Packet, serve};
 use crate::support::{MAC, Site, UUID};
 use muster_node::tftp;
+use muster_storage::command::PutMode;
+use muster_storage::model::{Object, Settings};
 use proptest::prelude::*;
 use tokio::net::UdpSocket;
 
@@ -118,6 +120,21 @@ async fn options_are_taken_within_bounds() {
         client.acknowledge(0).await;
         assert_eq!(client.receive().await, Packet::Data(1, b"loader".to_vec()));
         client.acknowledge(1).await;
+    }
+}
+
+#[tokio::test]
+async fn the_mtu_of_the_site_holds_a_default_block_and_fits_ethernet() {
+    let site = Site::new().await;
+    for (mtu, is_valid) in [(575, false), (576, true), (1500, true), (1501, false)] {
+        let object = Object::Settings(Settings {
+            tftp_mtu: Some(mtu),
+            ..Settings::default()
+        });
+        let mode = PutMode::Apply;
+        let put = muster_storage::Command::Put { object, mode };
+        let outcome = site.cluster.propose(site.cluster.own_proposal(put)).await;
+        assert_eq!(outcome.unwrap().result.is_ok(), is_valid, "{mtu}");
     }
 }
 

@@ -47,6 +47,7 @@ fn reason(name: &str) -> &'static str {
         "rev-server" => "Make a zone below in-addr.arpa, with this server in its `forwarders`.",
         "dhcp-script" | "dhcp-luascript" => "Muster runs no programs for leases. A webhook can.",
         "pxe-prompt" => "Muster shows no menu.",
+        "tftp-mtu" => "Put its value into the setting `tftp_mtu`.",
         _ => "Muster has nothing like this option, or it is misspelled.",
     }
 }
