@@ -3,7 +3,7 @@
 use crate::common::Api;
 use axum::http::StatusCode;
 use muster_render::machine_token::{self, Grant};
-use muster_storage::model::{Attempt, Seen, Step};
+use muster_storage::model::{Arch, Attempt, Seen, Step};
 use muster_storage::{Command, Revision, State, Timestamp};
 use serde_json::{Value, json};
 use uuid::Uuid;
@@ -357,6 +357,32 @@ async fn what_was_seen_is_shown_in_the_order_of_time() {
     assert!(facts[0]["node"].is_string(), "{page:#}");
     let nobody = api.get("/api/v1/machines/m9/timeline").await;
     assert_eq!(nobody.status, StatusCode::NOT_FOUND);
+}
+
+#[tokio::test]
+async fn a_machine_that_has_no_medium_and_so_no_loader_is_told_why_after_its_offer() {
+    let api = Api::new().await;
+    let upload = api.call("PUT", "/api/v1/artifacts/iso", &[], "bytes");
+    upload.await.expect(201);
+    let objects = json!([
+        {"kind": "medium", "name": "os", "system": "os", "iso": "iso", "boot": {"kernel": "linux"}},
+        {"kind": "bootenv", "name": "os", "system": "os"},
+        {"kind": "machine", "name": "m1", "macs": [MAC], "bootenv": "os"},
+    ]);
+    api.apply(&objects).await.expect(200);
+    let machine = api.cluster.read(|state| state.machine("m1").unwrap().uuid);
+    let (node, at) = (api.cluster.node_id(), api.cluster.now());
+    let step = Step::Offered {
+        address: [10, 77, 0, 50].into(),
+    };
+    let seen = vec![Seen { machine, at, step }];
+    api.propose(Command::Saw { node, seen }).await;
+    for (arch, is_told) in [(Arch::X86_64, false), (Arch::Arm64, true)] {
+        api.propose(Command::SawArch { machine, arch }).await;
+        let page = api.get("/api/v1/machines/m1/timeline").await.json();
+        let why = page["items"][0]["why"].as_str().unwrap_or_default();
+        assert_eq!(why.contains("muster media add os"), is_told, "{page:#}");
+    }
 }
 
 #[tokio::test]

@@ -352,7 +352,7 @@ answers! {
         pub path?: Option<String> = "debian/vmlinuz",
         /// How the install ended.
         pub phase?: Option<Phase>,
-        /// Why the install ended, or why a script told the machine to wait.
+        /// Why the install ended, why a script told the machine to wait, or why it has nothing to load after its offer.
         pub why?: String = "cancelled by admin",
     }
 

@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use super::foreign::{Intruder, intruded};
 use super::interfaces::{Interface, Interfaces};
 use super::relays::Seen;
+use super::unknown_machines::UnservedMachine;
 use super::{Server, search};
 
 /// The links of a node.
@@ -25,6 +26,9 @@ pub struct Links {
     pub relays: Vec<Seen>,
     /// Unexpected DHCP servers.
     pub intruders: Vec<Intruder>,
+    /// Unknown machines for whose architecture there is no medium.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub unserved: Vec<UnservedMachine>,
     /// Whether this node has just looked for other servers. Otherwise it knows only those that clients chose.
     pub probed: bool,
     /// Interfaces on which it could not look for servers, each with the reason.
@@ -93,6 +97,7 @@ impl Server {
         }
         links.relays = self.service.relays();
         links.intruders = self.service.intruders();
+        links.unserved = self.service.unserved_machines();
         links
     }
 

@@ -28,6 +28,7 @@ mod routes;
 pub mod search;
 mod service;
 mod socket;
+pub mod unknown_machines;
 
 use std::collections::BTreeMap;
 use std::io;

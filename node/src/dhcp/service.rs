@@ -38,6 +38,7 @@ use super::rendering::{self, Rendered};
 use super::reply::{Destination, Reply};
 use super::request::Request;
 use super::socket::{Link, Port};
+use super::unknown_machines::UnknownMachines;
 use deferred::Deferred;
 use gossip::Outbox;
 use loaders::Loaders;
@@ -82,6 +83,7 @@ pub struct Service {
     refusals: Mutex<Refusals>,
     alerts: Mutex<AlertLimiter>,
     intruders: Mutex<Intruders>,
+    unknown_machines: Mutex<UnknownMachines>,
     relays: Mutex<Relays>,
     prober: Prober,
     loaders: Loaders,
@@ -136,6 +138,7 @@ impl Service {
             refusals: Mutex::default(),
             alerts: Mutex::default(),
             intruders: Mutex::default(),
+            unknown_machines: Mutex::default(),
             relays: Mutex::default(),
             prober: Prober::default(),
             loaders: Loaders::default(),

@@ -1,5 +1,8 @@
 //! Each kind of firmware boots the medium that fits it.
 
+use std::time::Instant;
+
+use muster_node::dhcp::unknown_machines::UnknownMachines;
 use muster_storage::Command;
 use muster_storage::model::{Arch, Install, Sha256};
 use serde_json::{Value, json};
@@ -215,6 +218,34 @@ async fn only_the_machine_itself_says_its_architecture() {
             .read(|state| state.arch_of(state.machine("m2"))),
         None
     );
+}
+
+#[tokio::test]
+async fn an_unknown_machine_without_a_medium_is_remembered_until_there_is_one() {
+    let site = Site::new().await;
+    medium(&site, "os", "x86_64", usual()).await;
+    for object in [
+        json!({"bootenv": {"name": "discovery", "system": "os"}}),
+        json!({"subnet": {"name": "new", "cidr": "10.78.0.0/24", "discovery": true}}),
+    ] {
+        site.apply(&object.to_string()).await;
+    }
+    let (mut unknown, now) = (UnknownMachines::default(), Instant::now());
+    for arch in Arch::ALL {
+        unknown.note(MAC.parse().unwrap(), arch, "new", now);
+    }
+    let mut problems = || {
+        let unserved = site.cluster.read(|state| unknown.unserved(state, now));
+        let problems = unserved.into_iter().map(|machine| machine.problem);
+        problems.collect::<Vec<_>>()
+    };
+    let before = problems();
+    assert!(
+        matches!(&before[..], [only] if only.contains("media add os --arch arm64")),
+        "{before:?}"
+    );
+    medium(&site, "arm", "arm64", usual()).await;
+    assert_eq!(problems(), [""; 0]);
 }
 
 #[tokio::test]

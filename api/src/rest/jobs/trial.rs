@@ -244,14 +244,9 @@ pub async fn try_bootenvs(
                 let why = format!("bootenv `{bootenv}`: {warning}");
                 doubts.entry(why).or_insert(machine);
             }
-            let has_agent = |state: &State| {
-                let arch = state.arch_of(state.machine_with_uuid(run.machine));
-                state
-                    .artifact(&model::Agents::program(arch.unwrap_or(model::Arch::X86_64)))
-                    .is_some()
-            };
-            if is_boot_step && !app.cluster.read(has_agent) {
-                problems.push("it would have no agent; run `muster agent upload`".to_owned());
+            if is_boot_step {
+                let lacking = |state: &State| lacking_agent(state, run.machine, bootenv);
+                problems.extend(app.cluster.read(lacking));
             }
             for why in problems {
                 let why = format!("bootenv `{bootenv}`: {why}");
@@ -380,4 +375,17 @@ fn unused_params(state: &State, plan: &Plan) -> Vec<String> {
         format!("no step names param `{name}`{}", advice.unwrap_or_default())
     };
     unused.map(warning).collect()
+}
+
+/// The problem if a machine would have no agent in this bootenv.
+fn lacking_agent(state: &State, machine: uuid::Uuid, bootenv: &str) -> Option<String> {
+    let machine = state.machine_with_uuid(machine);
+    let of_medium = || Some(state.medium_of(bootenv, machine)?.arch);
+    let arch = state
+        .arch_of(machine)
+        .or_else(of_medium)
+        .unwrap_or_default();
+    let upload = muster_render::agent::upload_command(arch);
+    (!muster_render::agent::exists(state, arch))
+        .then(|| format!("it would have no agent; run `{upload}`"))
 }

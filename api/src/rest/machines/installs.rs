@@ -5,7 +5,7 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use muster_storage::access::{Rights, Target, Verb};
 use muster_storage::command::PowerCommand;
-use muster_storage::model::ObjectKind;
+use muster_storage::model::{ObjectKind, Step};
 use muster_storage::{Command, Effect};
 use muster_types::machines::{
     self as api, BootStep, CurrentLock, Install, InstallOrder, LabelChanges, LastReport, NewLock,
@@ -241,10 +241,32 @@ async fn timeline(
             .timeline(uuid)
             .map_or_else(Vec::new, |timeline| timeline.facts.iter().collect());
         facts.sort_by_key(|fact| fact.at);
-        let items = facts
-            .into_iter()
+        let mut items: Vec<_> = facts
+            .iter()
             .map(|fact| visible::step(&access.rights, state, fact))
             .collect();
+        if let Some((fact, shown)) = facts.last().zip(items.last_mut())
+            && let Some(why) = why_nothing_follows(state, uuid, &fact.step)
+        {
+            shown.why = if visible::booted(&access.rights) {
+                why
+            } else {
+                visible::HIDDEN_REASON.to_owned()
+            };
+        }
         Page::whole(items, state.revision())
     })))
+}
+
+/// A machine whose architecture has no media may have no loader either. It then gets no script that could tell why.
+fn why_nothing_follows(state: &muster_storage::State, uuid: Uuid, last: &Step) -> Option<String> {
+    let is_dhcp = matches!(
+        last,
+        Step::Offered { .. }
+            | Step::Bound { .. }
+            | Step::ProxyOffered
+            | Step::ExternallyBound { .. }
+    );
+    let machine = state.machine_with_uuid(uuid).filter(|_| is_dhcp)?;
+    state.unfit_media(machine).into_iter().next()
 }

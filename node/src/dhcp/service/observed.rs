@@ -8,7 +8,7 @@ use std::time::Instant;
 use dhcproto::v4::MessageType;
 use muster_storage::Command;
 use muster_storage::event::Subject;
-use muster_storage::model::{ExternalLease, Step};
+use muster_storage::model::{Arch, ExternalLease, Mac, Step};
 use muster_storage::state::State;
 
 use super::{Exchange, Service};
@@ -18,6 +18,7 @@ use crate::dhcp::foreign::Intruder;
 use crate::dhcp::relays::Seen;
 use crate::dhcp::reply::Reply;
 use crate::dhcp::request::Request;
+use crate::dhcp::unknown_machines::{UnservedMachine, lacking_medium};
 use crate::spans::{Protocol, Visit};
 
 impl Service {
@@ -45,9 +46,28 @@ impl Service {
         let Some((platform, mac)) = platform.zip(request.client.mac) else {
             return;
         };
-        let news = |state: &State| state.arch_news(state.machine_with_mac(mac)?, platform.arch());
+        let news = |state: &State| {
+            if let Some(machine) = state.machine_with_mac(mac) {
+                return state.arch_news(machine, platform.arch());
+            }
+            self.note_unknown(state, request, mac, platform.arch());
+            None
+        };
         if let Some(news) = self.cluster.read(news) {
             self.store(news);
+        }
+    }
+
+    /// Remembers for `doctor` and `boot explain` if there is no medium for the architecture of an unknown machine.
+    fn note_unknown(&self, state: &State, request: &Request, mac: Mac, arch: Arch) {
+        if request.kind == MessageType::Discover
+            && let Some(subnet) = state.subnets_of_link(&request.client.link).next()
+            && let Some(problem) = lacking_medium(state, mac, arch, subnet)
+        {
+            let (why, now) = (format!("it is {arch}, and {problem}"), Instant::now());
+            self.refusals().note_no_boot_file(request, why, now);
+            let mut unknown = self.unknown_machines.lock();
+            unknown.note(mac, arch, &subnet.name, now);
         }
     }
 
@@ -121,6 +141,12 @@ impl Service {
     pub fn relays(&self) -> Vec<Seen> {
         let relays = self.relays.lock();
         relays.seen(Instant::now())
+    }
+
+    /// Unknown machines for whose architecture there is no medium.
+    pub fn unserved_machines(&self) -> Vec<UnservedMachine> {
+        self.cluster
+            .read(|state| self.unknown_machines.lock().unserved(state, Instant::now()))
     }
 
     /// Unexpected servers that clients have selected.

@@ -103,7 +103,8 @@ impl Service {
         self.note_choice(&packet, exchange.received);
         self.note_returned(state, exchange);
         self.note_external_lease(state, request);
-        if no_boot_file::has_no_loader(request) {
+        let boots_again = request.kind == MessageType::Discover && request.firmware.is_some();
+        if boots_again || no_boot_file::has_no_loader(request) {
             // The node that answers notes it again, if it still holds.
             self.refusals().forget_no_boot_file(request);
         }

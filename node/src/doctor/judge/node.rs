@@ -2,6 +2,7 @@
 
 use super::super::facts::{Host, Node, Process, Unheard};
 use super::{Finding, Severity, dns, found, loaders};
+use crate::dhcp::unknown_machines::UnservedMachine;
 
 /// A certificate with fewer days left is a warning: nodes renew theirs when 132 days are left, so the
 /// renewal must have failed.
@@ -244,6 +245,7 @@ fn links(node: &Node) -> Vec<Finding> {
         .about("subnet", &intruder.subnet)
         .past_if(intruder.secs_ago > INTRUDER_QUIET_SECS));
     }
+    findings.extend(links.unserved.iter().map(unserved));
     for problem in &links.deaf {
         findings.push(found(
             Severity::Warning,
@@ -254,4 +256,22 @@ fn links(node: &Node) -> Vec<Finding> {
         ));
     }
     findings
+}
+
+fn unserved(machine: &UnservedMachine) -> Finding {
+    let UnservedMachine {
+        mac, arch, subnet, ..
+    } = machine;
+    found(
+        Severity::Warning,
+        "discovery",
+        format!(
+            "an unknown {arch} machine, {mac}, asked on subnet `{subnet}` {} s ago, and has nothing to boot",
+            machine.secs_ago
+        ),
+        "it waits in its boot loader, or its firmware gives up",
+        &machine.problem,
+    )
+    .because(format!("unknown {arch} machines have nothing to boot"))
+    .about("subnet", subnet)
 }

@@ -1,5 +1,6 @@
 //! `muster media`, with made-up ISOs and mirrors.
 
+mod architectures;
 mod archive;
 mod ignition;
 mod import;

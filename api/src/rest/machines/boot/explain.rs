@@ -8,7 +8,9 @@ use muster_render::kernel::{Line, PXELINUX_LACKS_NAMED_INITRDS, loaded};
 use muster_render::template::{self, Job, NodeView, RenderContext};
 use muster_render::{machine_token, virtual_media};
 use muster_storage::access::{Rights, Scope, Target, Verb};
-use muster_storage::model::{Arch, ClientKey, Mac, Medium, ObjectKind, Platform, Sha256, iso_path};
+use muster_storage::model::{
+    Arch, Bootenv, ClientKey, Mac, Machine, Medium, ObjectKind, Platform, Sha256, iso_path,
+};
 use muster_storage::state::{BootClient, BootSubnet, BootTarget, UsualLoader};
 use muster_types::machines::{self as api, BootFile, BootPlan, BootQuery};
 use muster_types::values::{Fields, to_json};
@@ -180,7 +182,14 @@ fn explain_in(
     node: &NodeView,
     nodes: &[NodeView],
 ) -> (BootPlan, Option<Arguments>) {
-    let plan = state.boot_plan(&BootClient { mac });
+    let mut plan = state.boot_plan(&BootClient { mac });
+    let known_arch = known_arch(state, mac);
+    // The plan of a machine that nobody has accepted does not know its architecture.
+    if plan.machine.is_none()
+        && let Some(reason) = known_arch.and_then(|(arch, _)| state.lacking_on(&plan, arch))
+    {
+        plan.target = BootTarget::Hold { reason };
+    }
     let uuid = plan.machine.map(|machine| machine.uuid);
     let key = ClientKey::Mac(mac);
     let lease = state.leases_of(&key).max_by_key(|it| it.object.bound_at);
@@ -201,10 +210,12 @@ fn explain_in(
         });
     let medium = match plan.target {
         BootTarget::Bootenv(bootenv) | BootTarget::Install { bootenv, .. } => {
-            state.medium_of(&bootenv.name, plan.machine)
+            medium_of(state, bootenv, plan.machine, known_arch)
         }
         BootTarget::Local | BootTarget::Hold { .. } => None,
     };
+    let assumed = medium.map(|medium| medium.arch).unwrap_or_default();
+    let (arch, arch_reason) = known_arch.unwrap_or((assumed, "assumed until its firmware asks"));
     let mut answer = BootPlan {
         mac: mac.to_string(),
         machine: plan.machine.map(|machine| machine.name.clone()),
@@ -220,7 +231,8 @@ fn explain_in(
             .unwrap_or_default()
             .to_owned(),
         medium: medium.map(|medium| medium.name.clone()),
-        ..firmware(state, mac, subnet, medium)
+        architecture_reason: arch_reason.to_owned(),
+        ..firmware(state, mac, subnet, arch)
     };
     let mut arguments = None;
     let fenced = matches!(plan.target, BootTarget::Install { .. });
@@ -247,7 +259,10 @@ fn explain_in(
                     client: None,
                 };
                 let job = Job::text(state, &context, &bootenv.kernel_args);
-                (node.address, job)
+                match medium.filter(|_| plan.machine.is_none()) {
+                    Some(medium) => (node.address, job.with_medium(state, &context, medium)),
+                    None => (node.address, job),
+                }
             };
             let others = nodes.iter().filter(|other| other.name != node.name);
             answer.target = if fenced {
@@ -269,22 +284,42 @@ fn explain_in(
     (answer, arguments)
 }
 
-/// The architecture of a machine and its signed loader, each with the reason.
+/// The architecture of a known or discovered machine, and what tells it.
+fn known_arch(state: &muster_storage::State, mac: Mac) -> Option<(Arch, &'static str)> {
+    let machine = state.machine_with_mac(mac);
+    let by_param = state.arch_by_param(machine);
+    let by_firmware = machine.and_then(|machine| state.seen_arch(machine));
+    let by_report = match machine {
+        Some(_) => state.arch_of(machine),
+        None => (state.discovered(mac)).and_then(|found| found.sighting.hardware.arch.parse().ok()),
+    };
+    (by_param.zip(Some("param `architecture`")))
+        .or(by_firmware.zip(Some("its firmware said so")))
+        .or(by_report.zip(Some("its hardware report says so")))
+}
+
+fn medium_of<'a>(
+    state: &'a muster_storage::State,
+    bootenv: &Bootenv,
+    machine: Option<&Machine>,
+    known_arch: Option<(Arch, &str)>,
+) -> Option<&'a Medium> {
+    match (machine, known_arch) {
+        (None, Some((arch, _))) => state
+            .medium_for_arch(bootenv.system.as_ref()?, None, Some(arch))
+            .ok(),
+        _ => state.medium_of(&bootenv.name, machine),
+    }
+}
+
+/// The architecture of a machine, and its signed loader with the reason.
 fn firmware(
     state: &muster_storage::State,
     mac: Mac,
     subnet: Option<BootSubnet<'_>>,
-    medium: Option<&Medium>,
+    arch: Arch,
 ) -> BootPlan {
     let machine = state.machine_with_mac(mac);
-    let (arch, by) = match (state.arch_by_param(machine), state.arch_of(machine)) {
-        (Some(arch), _) => (arch, "param `architecture`"),
-        (None, Some(arch)) => (arch, "its firmware said so"),
-        (None, None) => (
-            medium.map(|it| it.arch).unwrap_or_default(),
-            "assumed until its firmware asks",
-        ),
-    };
     let platform = match arch {
         Arch::X86_64 => Platform::UefiX64,
         Arch::Arm64 => Platform::UefiArm64,
@@ -306,7 +341,6 @@ fn firmware(
     let (loader, why) = signed.map_or((loader, why), |it| (it.loader.into(), it.why));
     BootPlan {
         architecture: arch.into(),
-        architecture_reason: by.to_owned(),
         secure_boot: state.wants_secure_boot(machine),
         uefi_loader: loader,
         uefi_loader_reason: why,
