@@ -170,6 +170,13 @@ pub fn agent() -> Result<PathBuf> {
         .context("the agent is not there; run `make agent`")
 }
 
+/// The agent for arm64, as `make agent-arm64` leaves it.
+pub fn arm64_agent() -> Result<PathBuf> {
+    project::file("target/bin/muster-agent-arm64")
+        .canonicalize()
+        .context("the agent for arm64 is not there; run `make agent-arm64`")
+}
+
 /// Builds into the cache's folder of this name.
 fn assemble(name: &str, files: &[&str]) -> Result<PathBuf> {
     let dir = dir(name)?;
