@@ -7,7 +7,7 @@ use similar::TextDiff;
 
 use crate::assert_none;
 use crate::folders::{entries, systems};
-use crate::renderings::{ALL, Purpose, Rendering};
+use crate::renderings::{ALL, IPV6_FILE, Purpose, Rendering};
 
 /// How a file differs from the text that it should have.
 pub fn difference(path: &Path, text: &str) -> Option<String> {
@@ -50,7 +50,7 @@ pub fn files(rendering: &Rendering) -> Vec<(PathBuf, String)> {
     };
     let paths = files_below(dir.clone())
         .into_iter()
-        .filter(|it| !it.ends_with("site.yaml"));
+        .filter(|path| !path.ends_with("site.yaml") && !path.ends_with(IPV6_FILE));
     let files = paths.map(|path| {
         let text = rendering
             .texts

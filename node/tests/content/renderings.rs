@@ -9,7 +9,7 @@ use muster_storage::model::Param;
 use serde::Deserialize as _;
 use serde_json::{Value, json};
 
-use crate::folders::{System, VALUES, merged, systems};
+use crate::folders::{System, VALUES, merged, systems, yaml};
 use crate::site::{Site, machine};
 
 pub static ALL: LazyLock<Vec<Rendering>> = LazyLock::new(|| {
@@ -26,6 +26,9 @@ const SHARED: [&str; 4] = [
     "common/disks.sh",
     "common/boot-order.sh",
 ];
+
+/// In a case, the value of the variable `ipv6`. The test's node has no IPv6 subnet from which a machine could ask.
+pub const IPV6_FILE: &str = "ipv6.yaml";
 
 /// Why a rendering was made.
 pub enum Purpose {
@@ -69,6 +72,13 @@ impl Rendering {
     pub fn finding(&self, what: &str) -> String {
         format!("{} with {}: {what}", self.system.name, self.params)
     }
+}
+
+/// The templates of the checks and the files of a system, each after its path.
+fn templates(system: System) -> impl Iterator<Item = (&'static str, &'static String)> {
+    let checks = system.bootenv.checks.iter().map(|name| ("checks", name));
+    let files = system.bootenv.files.iter();
+    checks.chain(files.map(|file| (file.path.as_str(), &file.template)))
 }
 
 struct Renderer {
@@ -151,6 +161,12 @@ impl Renderer {
                 .apply(&format!("---\n{}", others.join("\n---\n")));
         }
         let mut rendering = self.render(system, &machines[0]);
+        if dir.join(IPV6_FILE).exists() {
+            rendering.texts = self.texts_with_ipv6(system, &yaml(&dir.join(IPV6_FILE)));
+            // The order was checked as for IPv4. What counts is the check at the boot.
+            let checks = rendering.checks();
+            rendering.refusal = checks.contains("error:").then(|| checks.to_owned());
+        }
         let shared =
             SHARED.map(|name| (name, self.steady(system, &self.site.render(name).unwrap())));
         rendering.purpose = Purpose::Case {
@@ -158,6 +174,20 @@ impl Renderer {
             shared: shared.into(),
         };
         rendering
+    }
+
+    /// The texts of the present machine as if it had booted by IPv6.
+    fn texts_with_ipv6(&self, system: System, ipv6: &Value) -> BTreeMap<&'static str, String> {
+        let render = |source: &str| {
+            let source = format!("{{% set ipv6 = {ipv6} %}}{source}");
+            let text = self.site.evaluate(&source).replace("<token>", "TOKEN");
+            self.steady(system, &text)
+        };
+        let line = render(&system.bootenv.kernel_args);
+        let line = line.split_whitespace().collect::<Vec<_>>().join(" ") + "\n";
+        let files = templates(system)
+            .map(|(path, template)| (path, render(&format!("{{% include {template:?} %}}"))));
+        files.chain([("kernel-args", line)]).collect()
     }
 
     fn with(&self, system: System, params: &Value) -> Rendering {
@@ -185,13 +215,7 @@ impl Renderer {
             ),
             None => drop(it.refusal.get_or_insert_with(|| explained.to_string())),
         }
-        let checks = system.bootenv.checks.iter().map(|name| ("checks", name));
-        let files = system
-            .bootenv
-            .files
-            .iter()
-            .map(|file| (file.path.as_str(), &file.template));
-        for (path, template) in checks.chain(files) {
+        for (path, template) in templates(system) {
             match self.site.render(template) {
                 Ok(text) => drop(it.texts.insert(path, self.steady(system, &text))),
                 Err(problem) => drop(it.refusal.get_or_insert(problem)),

@@ -49,12 +49,16 @@ has_lines() {
 # check_initrd_network RENDERING: NetworkManager understands the kernel arguments, and gives exactly one interface an address.
 # The profiles are left in the folder initrd.
 check_initrd_network() {
+    local family=ipv4
+    [[ ${1##*/} != *-ipv6* ]] || family=ipv6
     rm -rf initrd
     mkdir initrd
     checker validators/root '/usr/lib/NetworkManager/nm-initrd-generator -c /tmp/profiles -i /tmp/data -r /tmp/conf -- $(cat) >&2
         tar -C /tmp/profiles -c .' <"$1/kernel-args" 2>said | tar -C initrd -x
     [ ! -s said ] || { cat said >&2; false; }
-    [ "$(sed -n '/^\[ipv4\]/,/^$/p' initrd/* | grep -cE '^method=(auto|manual)')" = 1 ]
+    [ "$(sed -n "/^\[$family\]/,/^\$/p" initrd/* | grep -cE '^method=(auto|manual)')" = 1 ]
+    [[ $1 != *-ipv6-vlan ]] || has_lines initrd/vlan20.nmconnection address1=2001:db8:20::10/64,2001:db8:20::1 \
+        'dns=2001:db8:20::53;' route1=2001:db8:30::/48,fe80::2
     [[ $1 = *-trunk ]] || return 0
     has_lines initrd/nic0.nmconnection slave-type=bond
     has_lines initrd/nic1.nmconnection slave-type=bond

@@ -1,1 +1,1 @@
-facts: {suite: bookworm, network: dracut}
+facts: {suite: bookworm, network: dracut, ipv6: "yes"}

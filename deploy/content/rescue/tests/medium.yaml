@@ -1,1 +1,1 @@
-facts: {network: dracut}
+facts: {network: dracut, ipv6: "yes"}

@@ -1,0 +1,5 @@
+kind: machine
+name: m1
+macs: ["52:54:00:00:00:01", "52:54:00:00:00:02"]
+params:
+  console: ttyS0

@@ -1,0 +1,1 @@
+facts: {ipv6: "yes"}

@@ -1,0 +1,17 @@
+kind: machine
+name: m1
+macs: ["52:54:00:00:00:01", "52:54:00:00:00:02"]
+params:
+  ssh_authorized_keys: [ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIGvtZgmKrbmPVWEL9xlz1s+HusWY/hX9ShygBXZvKnWG ana]
+  install-interface: tagged
+  network:
+    ethernets:
+      left: {match: {macaddress: "52:54:00:00:00:01"}}
+      right: {match: {macaddress: "52:54:00:00:00:02"}}
+    bonds:
+      uplink: {interfaces: [left, right], parameters: {mode: 802.3ad}}
+    vlans:
+      tagged:
+        id: 20
+        link: uplink
+        dhcp4: true
