@@ -195,7 +195,11 @@ mod long {
     fn runs_a_task(site: &Site) -> Result<()> {
         site.cluster
             .apply("kind: task\nname: mark\nscript: |\n  #!/bin/sh\n  echo done >/tmp/mark\n")?;
-        site.muster("run mark m1 --wait")?;
+        // A job is refused until the machine has an agent.
+        lab::wait_until("the agent to enroll", STEP, || {
+            site.muster("run mark m1").map(Some)
+        })?;
+        site.muster("jobs wait 1")?;
         let mark = site.ssh("cat /tmp/mark")?;
         ensure!(mark == "done\n", "{mark}");
         Ok(())
