@@ -9,11 +9,12 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
+use crate::dhcp::Dhcp6Answer;
 use crate::endpoint::Media::Text;
 use crate::endpoint::Needs::{OfKind, Right};
 use crate::endpoint::{Dry, Endpoint, delete, get, patch, post, put};
 use crate::leases::DhcpNote;
-use crate::values::{ADDRESS, DIGEST, Done, Fields, MAC, Page, REVISION, Raw, Time};
+use crate::values::{ADDRESS, ADDRESS6, DIGEST, Done, Fields, MAC, Page, REVISION, Raw, Time};
 use crate::writes::CHECK_WARNING;
 
 pub(crate) const UUID: &str = "6f1c2a9e-3b7d-4c58-9a10-2d4e8b7f5c31";
@@ -241,6 +242,8 @@ answers! {
         pub uuid: String = UUID,
         /// The address that its name stands for: a leased one, or else a reserved one.
         pub address: Option<String> = ADDRESS,
+        /// The addresses that its NICs have taken by DHCPv6, the one of its last boot first.
+        pub addresses6?: Vec<String> = [ADDRESS6],
         /// The MACs of its NICs.
         pub macs: Vec<String> = [MAC],
         /// The names of its profiles.
@@ -337,7 +340,7 @@ answers! {
         /// The address that was offered or bound.
         pub address?: Option<String> = ADDRESS,
         /// The IPv6 address that was offered or bound.
-        pub address6?: Option<String> = "2001:db8:77:0:5054:ff:fe00:50",
+        pub address6?: Option<String> = ADDRESS6,
         /// True if another DHCP server hands out the addresses. An offer then has only boot data.
         pub proxy?: Option<bool>,
         /// The loader that was sent.
@@ -415,6 +418,8 @@ answers! {
         pub locked?: Option<Lock>,
         /// For each platform, the `loader` and the object `by` which it is set.
         pub loaders: BTreeMap<String, Fields>,
+        /// What DHCPv6 would give it in each IPv6 subnet. The subnet in which it was last comes first.
+        pub dhcp6?: Vec<Dhcp6Answer>,
         /// How it continues to its own disk.
         pub local_boot: String = "auto",
         /// Its processor architecture.

@@ -138,11 +138,13 @@ fn variables_of(name: &str, hosts: &[InventoryHost], has_cobbler_groups: bool) -
 }
 
 fn variables(host: &InventoryHost) -> Value {
-    let mut variables = Map::from_iter(
-        host.address
-            .iter()
-            .map(|it| ("ansible_host".to_owned(), json!(it))),
-    );
+    let mut variables = Map::new();
+    if let Some(address) = host.address.as_ref().or(host.addresses6.first()) {
+        variables.insert("ansible_host".to_owned(), json!(address));
+    }
+    if !host.addresses6.is_empty() {
+        variables.insert("muster_addresses6".to_owned(), json!(host.addresses6));
+    }
     for (name, value) in [
         ("name", json!(host.name)),
         ("uuid", json!(host.uuid)),

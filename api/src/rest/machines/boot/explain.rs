@@ -72,6 +72,9 @@ pub async fn get(
         }
         return Ok(Encoded::new(Json(answer)));
     }
+    answer.dhcp6 = app
+        .cluster
+        .read(|state| view::dhcp6_answers(rights, state, mac));
     if let Some(arguments) = arguments {
         match may_render(&app, &access, mac).await {
             Ok(()) => arguments.add_to(&mut answer).await,
