@@ -2,6 +2,7 @@
 
 import { fromJson } from './json';
 import { link } from './link.svelte';
+import { withKnownKinds } from './older';
 import { pause, problemOf, send, type Query } from './request';
 import type { Schema } from './types';
 
@@ -9,7 +10,7 @@ const AGAIN_MS = 500;
 const REFUSED_MS = 5000;
 
 export interface Watcher {
-  query: Query;
+  query: Query & { kinds: string };
   /** Reads what exists, and returns the revision to go on from. It is called again if changes were missed. */
   load: (stopped: AbortSignal) => Promise<number>;
   take: (event: Schema['Event']) => void;
@@ -33,7 +34,9 @@ async function keep({ query, load, take, tell }: Watcher, signal: AbortSignal) {
       // A node without a quorum hears of no changes.
       if (link.health === 'ready') {
         const headers = { accept: 'text/event-stream' };
-        const { body } = await send({ path: '/watch', query: { ...query, after }, headers, signal, isLong: true });
+        const open = (kinds: string) =>
+          send({ path: '/watch', query: { ...query, kinds, after }, headers, signal, isLong: true });
+        const { body } = await withKnownKinds(query.kinds, open);
         tell?.('');
         for await (const { id, event, data } of messages(body)) {
           if (event === 'gone') after = undefined;

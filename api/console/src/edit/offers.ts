@@ -1,6 +1,7 @@
 // What exists, for the fields that name other objects.
 
 import kinds from 'virtual:kinds';
+import { readSubnets6 } from '../api/older';
 import { readAll } from '../api/request';
 import { live } from '../site/live.svelte';
 import { query } from '../site/query.svelte';
@@ -32,6 +33,9 @@ export type Offers = (field: string) => string[] | undefined;
 async function namesOf(plural: string): Promise<[string, string[]]> {
   const { items } = await readAll<{ name: string }>(`/search/${plural}`, { fields: 'name' });
   const names = items.map((it) => it.name);
+  // A zone names the subnets of both families in one list.
+  if (plural === 'subnets')
+    return [plural, [...new Set([...names, ...(await readSubnets6()).map(({ name }) => name)])]];
   return [plural, plural === 'bootenvs' ? [...new Set([...OWN_BOOTENVS, ...names])] : names];
 }
 
@@ -39,7 +43,9 @@ export function offersFor(plural: string): Offers {
   const named = new Map(Object.entries(NAMED[plural] ?? {}));
   const asked = [...new Set(named.values())].filter((it) => it !== 'machines' && session.may('read', it));
   const on = kinds.filter((it) => asked.includes(it.plural)).map((it) => it.one);
-  const found = query(() => async () => new Map(await Promise.all(asked.map(namesOf))), { on: [...on, 'content'] });
+  const found = query(() => async () => new Map(await Promise.all(asked.map(namesOf))), {
+    on: [...on, 'content', 'subnet6'],
+  });
   return (field) => {
     if (plural === 'roles' && field === 'kinds')
       return ['*', ...[...kinds.map((it) => it.plural), ...OTHER_KINDS].sort()];

@@ -33,9 +33,11 @@ const LABELS = new Map(
     on: 'On machines with',
     one: 'On one machine only',
     options: 'DHCP options',
+    router_advertisement: 'Send router advertisements',
     secure: 'Is a secret',
     selector: 'Only machines with labels',
     serial: 'Serial number',
+    service_address: 'Virtual IP',
     service_addresses: 'Virtual IPs',
     system: 'OS',
     ttl_secs: 'Time to live (seconds)',
@@ -61,4 +63,4 @@ export const rowWord = (name: string) => ROWS.get(name) ?? name.replace(/s$/, ''
 
 export const choiceWord = (choice: unknown) => (choice === true ? 'Yes' : choice === false ? 'No' : String(choice));
 
-export const withArticle = (word: string) => `${/^[aeio]/.test(word) ? 'an' : 'a'} ${word}`;
+export const withArticle = (word: string) => `${/^[aeio]/i.test(word) ? 'an' : 'a'} ${word}`;

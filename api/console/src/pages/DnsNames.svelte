@@ -12,6 +12,7 @@
   import SearchField from '../parts/SearchField.svelte';
   import type { Column } from '../parts/table';
   import { isAddress } from '../site/filter';
+  import { address6Of } from '../site/ipv6';
   import { query } from '../site/query.svelte';
   import { route, to } from '../site/route.svelte';
   import { firstOf } from '../site/search';
@@ -37,13 +38,15 @@
       const [list, limit, signal] = [path`/zones/${zone}/names`, most, getAbortSignal()];
       return !lacking && zone && (() => firstOf<Name>(list, {}, limit, signal));
     },
-    { on: ['zone', 'machine', 'reservation', 'lease'], restMs: REST_MS, isCostly: true },
+    { on: ['zone', 'machine', 'reservation', 'lease', 'subnet6', 'step'], restMs: REST_MS, isCostly: true },
   );
   const words = $derived(route.query.q?.toLowerCase().match(/\S+/g) ?? []);
 
   function has(item: Name, word: string): boolean {
     const texts = [item.name ?? '', ...item.values, item.type, sourceOf(item), item.note ?? ''];
     if (isAddress(word)) return [...item.values, item.key].includes(word);
+    const address6 = address6Of(word);
+    if (address6) return item.values.some((value) => address6Of(value) === address6);
     return texts.some((it) => it.toLowerCase().includes(word));
   }
 
@@ -110,7 +113,13 @@
             <button onclick={() => (most += PAGE)}>Show more</button>
           </Notice>
         {/if}
-        <DataTable id="names" label="DNS names" items={found} key={(it) => `${it.source} ${it.key}`} {columns}>
+        <DataTable
+          id="names"
+          label="DNS names"
+          items={found}
+          key={(it) => `${it.source} ${it.key} ${it.type}`}
+          {columns}
+        >
           <div class="row">
             <SearchField
               label="Search names"

@@ -4,7 +4,7 @@
   import { isMap } from '../api/fields';
   import type { Fields, Kind } from '../api/types';
   import { fieldNames } from '../edit/objects';
-  import { labelOf } from '../edit/words';
+  import { labelOf, withArticle } from '../edit/words';
   import DataTable from '../parts/DataTable.svelte';
   import Empty from '../parts/Empty.svelte';
   import Lacking from '../parts/Lacking.svelte';
@@ -65,16 +65,18 @@
       { ...columnOf('updated_at'), title: 'Changed', isTime: true, isWide: true },
     ];
   });
-  // This kind is named by an adjective.
-  const [one, several] = $derived(
-    kind.one === 'expected' ? ['expected machine', 'expected machines'] : [kind.one, kind.plural],
-  );
+  /** The kinds whose names are not nouns. */
+  const NOUNS: Record<string, [string, string]> = {
+    expected: ['expected machine', 'expected machines'],
+    subnet6: ['IPv6 subnet', 'IPv6 subnets'],
+  };
+  const [one, several] = $derived(NOUNS[kind.one] ?? [kind.one, kind.plural]);
   const mayAdd = $derived(kind.isCreated && kind.plural !== 'settings' && session.offers('write', kind.plural));
 </script>
 
 {#snippet add(isFirst: boolean)}
   {#if mayAdd}<a class="button" class:primary={isFirst} href={to(['objects', kind.plural], { new: 1 })}
-      >Add {'aeio'.includes(one.charAt(0)) ? 'an' : 'a'} {one}</a
+      >Add {withArticle(one)}</a
     >{/if}
 {/snippet}
 

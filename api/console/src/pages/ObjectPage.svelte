@@ -15,9 +15,9 @@
   import Notice from '../parts/Notice.svelte';
   import Tabs from '../parts/Tabs.svelte';
   import { query } from '../site/query.svelte';
+  import { titleOf } from '../site/pages';
   import { route, to } from '../site/route.svelte';
   import { session } from '../site/session.svelte';
-  import { capital } from '../site/words';
 
   /** The kinds of which a copy needs no more than a new name. */
   const COPIED = ['templates', 'bootenvs', 'tasks', 'workflows', 'roles'];
@@ -47,7 +47,7 @@
   const onclose = () => (dialog = undefined);
 </script>
 
-<Heading title={key ?? `New ${kind.one}`} above={[capital(kind.plural), list]}>
+<Heading title={key ?? `New ${kind.one}`} above={[titleOf(kind.plural), list]}>
   {#if stored.value && mayRun}<button onclick={() => (dialog = 'run')}>Run…</button>{/if}
   {#if stored.value && mayCopy}<button onclick={() => (dialog = 'copy')}>Copy…</button>{/if}
   {#if key && canWrite && past.value?.items.length}<button onclick={() => propose(undelete(kind, key))}

@@ -1,11 +1,13 @@
 // Adds to the live machines what only searches and tables need. It is read while such a page is open.
 
+import { readSubnets6 } from '../api/older';
 import { problemOf, readAll } from '../api/request';
 import type { Fields, Schema } from '../api/types';
 import { has, numberOf, rangeOf } from '../pages/addresses/map';
 import { HARDWARE, type Detailed } from './filter';
+import { network6Of } from './ipv6';
 import { live } from './live.svelte';
-import type { Machine } from './machine';
+import { addressesOf, type Machine } from './machine';
 import { query, type Answer } from './query.svelte';
 import { session } from './session.svelte';
 
@@ -39,8 +41,14 @@ async function readHostNames() {
 }
 
 async function readNetworks() {
-  const items = await itemsOf<Schema['Subnet']>('subnets', ['name', 'cidr']);
-  return items.map(({ name, cidr }) => ({ name, range: rangeOf(cidr) }));
+  const [subnets, subnets6] = await Promise.all([
+    itemsOf<Schema['Subnet']>('subnets', ['name', 'cidr']),
+    readSubnets6(),
+  ]);
+  return {
+    ipv4: subnets.map(({ name, cidr }) => ({ name, range: rangeOf(cidr) })),
+    ipv6: subnets6.map(({ name, cidr }) => ({ name, contains: network6Of(cidr) })),
+  };
 }
 
 const isAwaited = (answer: Answer<unknown>) => answer.value === undefined && !answer.problem;
@@ -59,7 +67,7 @@ export function detailed(wantsHostNames: () => boolean = () => false, wantsHardw
     restMs: MACHINES_REST_MS,
     isCostly: true,
   });
-  const networks = query(() => readsSubnets && readNetworks, { on: ['subnet'], restMs: MACHINES_REST_MS });
+  const networks = query(() => readsSubnets && readNetworks, { on: ['subnet', 'subnet6'], restMs: MACHINES_REST_MS });
   const hostNames = query(() => readsLeases && readHostNames, {
     on: ['lease'],
     restMs: LEASES_REST_MS,
@@ -67,8 +75,9 @@ export function detailed(wantsHostNames: () => boolean = () => false, wantsHardw
   });
 
   const subnetOf = (address: string) => {
+    if (address.includes(':')) return networks.value?.ipv6.find(({ contains }) => contains?.(address))?.name;
     const number = numberOf(address);
-    return networks.value?.find((it) => has(it.range, number))?.name;
+    return networks.value?.ipv4.find((it) => has(it.range, number))?.name;
   };
   // A machine that has not changed stays the same object, for which the filter remembers its text.
   const withDetails = $derived.by(() => {
@@ -80,7 +89,7 @@ export function detailed(wantsHostNames: () => boolean = () => false, wantsHardw
         ...machine,
         ...byUuid?.get(machine.uuid),
         hostname: byName?.get(machine.name),
-        subnet: subnetOf(machine.address ?? ''),
+        subnet: subnetOf(addressesOf(machine)[0] ?? ''),
       };
       known.set(machine, whole);
       return whole;

@@ -3,7 +3,8 @@
 import type { Schema } from '../api/types';
 import { has as contains, numberOf, rangeOf } from '../pages/addresses/map';
 import { holderOf, phaseOfWord, poolOf } from './claims';
-import { installedOs, stateNamed, stateOf, type Machine } from './machine';
+import { address6Of, network6Of } from './ipv6';
+import { addressesOf, installedOs, stateNamed, stateOf, type Machine } from './machine';
 import { powerOf } from './power';
 import { folded } from './words';
 
@@ -40,7 +41,7 @@ export interface Term {
 /** What `name=value` means if a machine has no label of that name. */
 const FACTS = new Map<string, (machine: Detailed) => string | null | undefined>([
   ['name', (it) => it.name],
-  ['address', (it) => it.address],
+  ['address', (machine) => addressesOf(machine)[0]],
   ['hostname', (it) => it.hostname],
   ['subnet', (it) => it.subnet],
   ['bootenv', (it) => it.bootenv],
@@ -62,7 +63,7 @@ function textOf(machine: Detailed): string {
     const { macs = [], uuid, labels, hardware } = machine;
     const facts = [...FACTS.values()].map((read) => read(machine));
     const pairs = Object.entries(labels ?? {}).flat();
-    text = folded([...facts, ...macs, hardware?.board_serial, ...pairs].join('\n'));
+    text = folded([...facts, ...macs, ...(machine.addresses6 ?? []), hardware?.board_serial, ...pairs].join('\n'));
     texts.set(machine, (text = `\n${text}\n\0${uuid}`));
   }
   return text;
@@ -167,9 +168,12 @@ function term(typed: string): Term {
   const state = lower.startsWith('is:') && stateNamed(lower.slice(3));
   if (state) return is(state, (machine) => stateOf(machine) === state);
   if (lower.startsWith('is:')) return is(`there is no state “${word.slice(3)}”`, () => false);
+  const [address6, isInNetwork6] = [address6Of(word), network6Of(word)];
+  if (address6) return is(`address ${address6}`, (machine) => addressesOf(machine).includes(address6));
+  if (isInNetwork6) return is(`address in ${word}`, (machine) => addressesOf(machine).some(isInNetwork6));
   if (/[*?]|\[\d+-\d+\]/.test(word)) {
     const fits = pattern(word);
-    return is(`name or address fits ${word}`, (it) => fits(it.name) || fits(it.address ?? ''));
+    return is(`name or address fits ${word}`, (machine) => [machine.name, ...addressesOf(machine)].some(fits));
   }
   // A whole address means this one, and not all that begin so.
   if (/^\d+(\.\d+){3}$/.test(word)) return is(`address ${word}`, (it) => it.address === word || it.name === word);
@@ -188,7 +192,7 @@ function term(typed: string): Term {
 export function termsOf(text: string, machines: Machine[] = []): Term[] {
   const words = wordsOf(text);
   const asked = new Set(words.map((it) => folded(it.replaceAll('"', ''))));
-  const keysOf = (it: Machine) => [it.name.toLowerCase(), it.address ?? '', ...(it.macs ?? [])];
+  const keysOf = (it: Machine) => [it.name.toLowerCase(), ...addressesOf(it), ...(it.macs ?? [])];
   const named = new Set(words.length > 1 ? machines.filter((it) => keysOf(it).some((key) => asked.has(key))) : []);
   const listed = words.filter((it) => !isCondition(it));
   const tight = text

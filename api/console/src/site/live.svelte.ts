@@ -6,7 +6,7 @@ import { SvelteMap } from 'svelte/reactivity';
 import { pause, problemOf, readAll } from '../api/request';
 import type { Schema } from '../api/types';
 import { watch } from '../api/watch';
-import { FIELDS, isForeignLease, withStep, type Machine, type Step } from './machine';
+import { FIELDS, isBound6, isForeignLease, withStep, type Machine, type Step } from './machine';
 import { Runs, type ReadJob } from './runs';
 import { session } from './session.svelte';
 import { named } from './words';
@@ -128,14 +128,14 @@ class Live {
       const holder = this.#named(object.machine);
       if (holder && object.state === 'bound' && !isGone) change(holder, { address: String(object.address) });
       else if (holder) this.#doubtful.add(holder.name);
-    } else if (['bootenv', 'template', 'profile', 'param', 'medium', 'content'].includes(kind)) {
-      // Whether a machine can boot depends on these.
+    } else if (['bootenv', 'template', 'profile', 'param', 'medium', 'content', 'subnet6'].includes(kind)) {
+      // Whether a machine can boot depends on these, or which IPv6 addresses it has.
       this.#areAllDoubtful = true;
     }
     if (kind === 'job' || kind === 'run') this.#changed.add(`job ${String(object.job ?? object.id)}`);
     if (known) this.#changed.add(uuid);
-    // In proxy mode no lease tells the address.
-    const hasNewAddress = kind === 'step' && isForeignLease(object as Step);
+    // In proxy mode and with IPv6, no lease tells the address.
+    const hasNewAddress = kind === 'step' && (isForeignLease(object as Step) || isBound6(object as Step));
     if (known && (kind === 'claim' || hasNewAddress)) this.#doubtful.add(known.name);
     this.#note(kind);
   }
@@ -178,9 +178,9 @@ class Live {
       this.#areAllDoubtful = true;
       return { items: [] };
     });
-    for (const { uuid, available, address, in_use } of items) {
+    for (const { uuid, available, address, addresses6, in_use } of items) {
       const known = this.#all.get(uuid);
-      if (known) this.#all.set(uuid, { ...known, available, address, in_use });
+      if (known) this.#all.set(uuid, { ...known, available, address, addresses6, in_use });
     }
     // The pause keeps many consoles from searching all the time while a rack is installed.
     this.#note('frame');
@@ -190,7 +190,7 @@ class Live {
 
 /** An older node, or a role that may read only some fields, refuses the others. It gives whole machines without them. */
 async function search(where?: string, fields: readonly string[] = [...FIELDS, 'power', 'claim', 'in_use']) {
-  const chosen = [...fields, ...(session.may('read', 'leases') ? ['address'] : [])].join(',');
+  const chosen = [...fields, ...(session.may('read', 'leases') ? ['address', 'addresses6'] : [])].join(',');
   return readAll<Machine>('/search/machines', { where, fields: chosen }).catch((error: unknown) => {
     if (![400, 403].includes(problemOf(error).status ?? 0)) throw error;
     return readAll<Machine>('/search/machines', { where });

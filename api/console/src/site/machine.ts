@@ -18,6 +18,7 @@ export interface Run {
 export type Machine = Pick<Schema['Machine'], (typeof FIELDS)[number]> & {
   uuid: string;
   address?: string | null;
+  addresses6?: string[] | null;
   power?: Schema['Power'] | null;
   claim?: Schema['PooledMachine'] | null;
   /** Who uses it, in words. */
@@ -25,6 +26,9 @@ export type Machine = Pick<Schema['Machine'], (typeof FIELDS)[number]> & {
   steps?: Step[];
   run?: Run;
 };
+
+/** All addresses of a machine, that of IPv4 first. */
+export const addressesOf = ({ address, addresses6 }: Machine) => [...(address ? [address] : []), ...(addresses6 ?? [])];
 
 /** Each tone has a shape of its own, so that nobody needs to tell colours apart. */
 export type Tone = 'good' | 'busy' | 'late' | 'failed' | 'off' | 'unknown';
@@ -85,6 +89,9 @@ const isProxyOffer = (step?: Step) => step?.fact === 'offered' && Boolean(step.p
 /** Whether the machine took an address from another DHCP server. */
 export const isForeignLease = (step: Step) => step.fact === 'bound' && Boolean(step.proxy);
 
+/** Whether the machine took an address by DHCPv6. */
+export const isBound6 = (step: Step) => step.fact === 'bound' && Boolean(step.address6);
+
 /** A script also tells a machine to wait if the templates of its bootenv fail. */
 export const isWait = (step?: Step) => step?.fact === 'script' && (step.boots === 'hold' || Boolean(step.why));
 
@@ -92,11 +99,11 @@ export const stepWord = (step: Step) => (isProxyOffer(step) ? 'Proxy DHCP' : STE
 
 /** What the timeline says beside the word of a step. */
 export function stepDetail(step: Step): string {
-  const { address, name, path, why, boots, attempt } = step;
+  const { address, address6, name, path, why, boots, attempt } = step;
   if (isProxyOffer(step)) return 'boot options only; another DHCP server gives the address';
   if (isForeignLease(step)) return `${address}, from another DHCP server`;
   if (isWait(step)) return why ? `told to wait: ${why}` : 'told to wait';
-  return address ?? name ?? path ?? why ?? `${boots ?? ''}${attempt ? `, attempt ${attempt}` : ''}`;
+  return address ?? address6 ?? name ?? path ?? why ?? `${boots ?? ''}${attempt ? `, attempt ${attempt}` : ''}`;
 }
 
 export const isOpen = ({ install }: Machine) => install?.phase === 'armed' || install?.phase === 'open';
@@ -108,8 +115,10 @@ export const installedOs = ({ install }: Machine) => (install?.phase === 'instal
 export function stepsOf(machine: Machine): Step[] {
   const since = isOpen(machine) ? Date.parse(machine.install?.ordered_at ?? '') : 0;
   const steps = (machine.steps ?? []).filter((it) => Date.parse(it.until ?? it.at) >= since);
-  // A running OS takes addresses from the other server too, and that is no network boot.
-  return steps.filter((step, at) => !isForeignLease(step) || isProxyOffer(steps[at - 1]));
+  // A running OS takes addresses from the other server or by DHCPv6 too, and that is no network boot.
+  const isOfOs = (step: Step, before?: Step) =>
+    isForeignLease(step) ? !isProxyOffer(before) : isBound6(step) && before?.fact !== 'offered';
+  return steps.filter((step, at) => !isOfOs(step, steps[at - 1]));
 }
 
 /** Whether it should boot from the network. */

@@ -36,6 +36,7 @@ export const PAGES: Page[] = [
   { section: 'Network', name: 'Leases', path: ['leases'], key: 'e', reads: 'leases' },
   { section: 'Network', name: 'DNS names', path: ['names'], key: 'n', reads: 'zones' },
   listOf('Network', 'Subnets', 'subnets'),
+  listOf('Network', 'IPv6 subnets', 'subnets6'),
   listOf('Network', 'Reservations', 'reservations'),
   listOf('Network', 'Zones', 'zones'),
   { section: 'Boots', name: 'Boots', path: ['boots'], key: 'b', reads: 'machines' },
@@ -70,6 +71,7 @@ const TITLES: Record<string, string> = {
   content: 'Content packs',
   pools: 'Machine pools',
   providers: 'SSO providers',
+  subnets6: 'IPv6 subnets',
 };
 
 /** Several objects of a kind, as a title. */

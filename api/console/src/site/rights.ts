@@ -36,12 +36,12 @@ export function allows(rules: Rule[], verb: Verb, kind: string, thing?: Thing): 
   const isAdmin = ({ verbs, kinds }: Rule) =>
     verbs.includes('admin') && (!['power', 'run', 'console', 'firmware'].includes(verb) || kinds.includes('*'));
   // Whoever changes a script, or chooses one for a pool, is root on machines, so rules on `*` leave these kinds out.
-  const isScript = ['tasks', 'workflows', 'pools'].includes(kind) && ['write', 'delete'].includes(verb);
-  const isGiven = ({ verbs, kinds }: Rule) => verbs.includes(verb) && (!isScript || kinds.includes(kind));
-  return rules.some(
-    (rule) =>
-      (verb === 'read' || isGiven(rule) || isAdmin(rule)) &&
-      (rule.kinds.includes(kind) || rule.kinds.includes('*')) &&
-      covers(rule),
-  );
+  // They leave out IPv6 subnets too, which are newer than they are.
+  const mustBeNamed = ['tasks', 'workflows', 'pools', 'subnets6'].includes(kind) && ['write', 'delete'].includes(verb);
+  const isGiven = ({ verbs, kinds }: Rule) => verbs.includes(verb) && (!mustBeNamed || kinds.includes(kind));
+  const isAbout = ({ kinds }: Rule) =>
+    kinds.includes(kind) ||
+    kinds.includes('*') ||
+    (verb === 'read' && kind === 'subnets6' && kinds.includes('subnets'));
+  return rules.some((rule) => (verb === 'read' || isGiven(rule) || isAdmin(rule)) && isAbout(rule) && covers(rule));
 }

@@ -57,6 +57,8 @@ export interface Card {
   leases: Pick<Schema['Lease'], 'state' | 'bound_at' | 'updated_at'>[];
   refusals: (Refused & { at: number })[];
   now: Foreseen[];
+  /** What DHCPv6 would answer now. */
+  dhcp6?: Schema['Dhcp6Answer'][];
   unheard: string[];
 }
 
@@ -73,7 +75,7 @@ export type Plan = Pick<
 >;
 
 /** Where a person can remove a cause. */
-export type Remedy = 'subnet' | 'addresses' | 'content' | 'params' | 'files' | 'boot' | 'bootenv';
+export type Remedy = 'subnet' | 'subnets6' | 'addresses' | 'content' | 'params' | 'files' | 'boot' | 'bootenv';
 
 const REMEDIES: Partial<Record<NonNullable<Plan['reason_code']>, Remedy>> = {
   held: 'boot',
@@ -95,7 +97,14 @@ export interface Cause {
 
 export function cardOf(mac: string, story: Schema['LeaseStory'], readAt: number): Card {
   const refusals = (story.refusals as unknown as Refused[]).map((it) => ({ ...it, at: readAt - it.secs_ago * 1000 }));
-  return { mac, leases: story.leases, refusals, now: story.now as Foreseen[], unheard: story.unheard };
+  return {
+    mac,
+    leases: story.leases,
+    refusals,
+    now: story.now as Foreseen[],
+    dhcp6: story.dhcp6,
+    unheard: story.unheard,
+  };
 }
 
 /** All that keeps a machine from booting, in the order in which it meets it. */
@@ -133,7 +142,7 @@ function refusal(machine: Machine, cards: Card[], now: number): Cause | undefine
     (type === 'discover' || type === 'request') &&
     !HARMLESS.includes(reason) &&
     (reason !== 'foreign_server' || hasOpenOffer(machine));
-  const hasAddress = bound.length > 0 || signs.some(isForeignLease);
+  const hasAddress = bound.length > 0 || signs.some(isForeignLease) || Boolean(machine.addresses6?.length);
   // A running OS asks on all of its NICs, also on those in networks of others.
   const isSpare = (card: Card) => !isAwaited(machine) && hasAddress && !card.leases.some((it) => bound.includes(it));
   const [latest] = cards
@@ -159,9 +168,13 @@ const rank = ({ reason }: Refused) => Number(reason === 'no_identifier');
 /** Nobody knows in which network a machine will ask. So this holds only if it would get nothing in any. */
 function foreseenSilence(machine: Machine, cards: Card[]): Cause | undefined {
   const answers = cards.flatMap((card) => card.now);
-  if (!isOpen(machine) || stepsOf(machine).length || !answers.length) return undefined;
+  const answers6 = cards.flatMap((card) => card.dhcp6 ?? []);
+  const first = answers[0] ?? answers6[0];
+  if (!isOpen(machine) || stepsOf(machine).length || !first) return undefined;
   if (!answers.every((it) => OF_SITE.includes(it.reason ?? ''))) return undefined;
-  return { tone: 'late', title: 'It would get no address', text: answers[0]?.why ?? '', remedy: 'addresses' };
+  if (answers6.some((answer) => answer.address6)) return undefined;
+  const remedy = answers.length ? 'addresses' : 'subnets6';
+  return { tone: 'late', title: 'It would get no address', text: first.why ?? '', remedy };
 }
 
 function ofPlan(machine: Machine, plan: Plan): Cause[] {

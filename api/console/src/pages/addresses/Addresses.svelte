@@ -1,4 +1,5 @@
 <script lang="ts">
+  import { readSubnets6 } from '../../api/older';
   import { readAll } from '../../api/request';
   import type { Schema } from '../../api/types';
   import Empty from '../../parts/Empty.svelte';
@@ -6,6 +7,7 @@
   import Lacking from '../../parts/Lacking.svelte';
   import Loaded from '../../parts/Loaded.svelte';
   import Notice from '../../parts/Notice.svelte';
+  import { address6Of } from '../../site/ipv6';
   import { query } from '../../site/query.svelte';
   import { route, to } from '../../site/route.svelte';
   import { session } from '../../site/session.svelte';
@@ -15,6 +17,7 @@
 
   const { name }: { name?: string } = $props();
   const subnets = query(() => () => readAll<Schema['Subnet']>('/subnets'), { on: ['subnet'] });
+  const subnets6 = query(() => readSubnets6, { on: ['subnet6'] });
   const all = $derived(subnets.value?.items ?? []);
   const address = $derived(route.query.address ?? '');
   const subnet = $derived(
@@ -34,7 +37,14 @@
 <Lacking verb="read" kind="leases" />
 
 <Loaded answer={subnets}>
-  {#if !all.length}
+  {#if !all.length && subnets6.value?.length}
+    <Empty
+      text="This site has only IPv6 subnets. They have no leases: the address of a NIC follows from the prefix and its MAC."
+      command="muster subnets6 list"
+    >
+      <a class="button primary" href={to(['objects', 'subnets6'])}>See the IPv6 subnets</a>
+    </Empty>
+  {:else if !all.length}
     <Empty text="There are no subnets yet. A subnet is a network in which the nodes answer DHCP." command="muster init">
       {#if mayAdd}<a class="button primary" href={to(['objects', 'subnets'], { new: 1 })}>Add a subnet</a>{/if}
     </Empty>
@@ -69,6 +79,12 @@
     <div class="parts">
       {#if subnet}
         {#key subnet.name}<Subnet {subnet} />{/key}
+      {:else if address6Of(address)}
+        <p>
+          IPv6 addresses have no leases. <a href={to(['machines'], { q: address })}
+            >Find the machine with this address.</a
+          >
+        </p>
       {:else}
         <Notice
           tone="late"

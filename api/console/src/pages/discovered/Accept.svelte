@@ -18,7 +18,7 @@
 </script>
 
 <Dialog title="Accept {mac}" {onclose} onsubmit={review}>
-  <p class="muted">{joined([modelOf(hardware), hardware.serial, found.address])}</p>
+  <p class="muted">{joined([modelOf(hardware), hardware.serial, found.address6 ?? found.address])}</p>
   {#if resembles}
     <div class="stack" role="radiogroup" aria-label="Which machine it is">
       <label class="choice">

@@ -83,7 +83,7 @@
                   {joined([modelOf(hardware), hardware.serial], ' · ')}
                 </p>
                 <p class="muted">
-                  {joined([it.name, it.address, summaryOf(hardware), portsOf(hardware)], ' · ')} · found <Ago
+                  {joined([it.name, it.address6 ?? it.address, summaryOf(hardware), portsOf(hardware)], ' · ')} · found <Ago
                     time={it.found_at}
                   />
                 </p>

@@ -15,7 +15,7 @@
 <details>
   <summary>What DHCP says{refused ? `: ${count(refused, 'refusal')}` : ''}</summary>
   <div class="stack">
-    {#each cards as { mac, refusals, now } (mac)}
+    {#each cards as { mac, refusals, now, dhcp6 = [] } (mac)}
       <ul class="list" aria-label="DHCP for {mac}">
         <li class="mono">{mac}</li>
         {#each refusals as it, at (at)}
@@ -33,9 +33,14 @@
               would now get {it.address ?? 'no answer'}.
               {#if it.why}<Said text="{it.why}." />{/if}{/if}
           </li>
-        {:else}
-          <li>No subnet that you see would answer it.</li>
         {/each}
+        {#each dhcp6 as { subnet6, address6, why } (subnet6)}
+          <li>
+            In the IPv6 subnet {subnet6} it would now get {address6 ?? 'no answer'}.
+            {#if why}<Said text="{why}." />{/if}
+          </li>
+        {/each}
+        {#if !now.length && !dhcp6.length}<li>No subnet that you see would answer it.</li>{/if}
       </ul>
     {/each}
     {#if unheard.length}<p class="muted">What {unheard.join(' and ')} refused is not known: no answer came.</p>{/if}

@@ -49,6 +49,7 @@
       ...stored.value,
       uuid,
       address: listed?.address,
+      addresses6: listed?.addresses6,
       power: listed?.power,
       run: listed?.run,
       in_use: listed?.in_use,

@@ -37,7 +37,7 @@
   const macs = $derived(machine.macs?.join() ?? '');
   // No event tells of a request that DHCP has refused.
   const cards = query(() => macs && (() => readCards(macs.split(','))), {
-    on: () => [uuid, 'subnet', 'reservation'],
+    on: () => [uuid, 'subnet', 'subnet6', 'reservation'],
     everyMs: 5000,
     restMs: 1000,
     isCostly: true,
@@ -165,12 +165,20 @@
               {#each install.erases as disk, at (at)}<p>{disk}</p>{/each}
             </dd>{/if}
         {/if}
-        <dt>Address</dt>
-        <dd class="mono">
-          {#if machine.address && session.may('read', 'subnets')}<a
-              href={to(['addresses'], { address: machine.address })}>{machine.address}</a
-            >{:else}{machine.address ?? (session.may('read', 'leases') ? '–' : 'Your role does not see leases.')}{/if}
-        </dd>
+        {#if machine.address || !machine.addresses6?.length}
+          <dt>Address</dt>
+          <dd class="mono">
+            {#if machine.address && session.may('read', 'subnets')}<a
+                href={to(['addresses'], { address: machine.address })}>{machine.address}</a
+              >{:else}{machine.address ?? (session.may('read', 'leases') ? '–' : 'Your role does not see leases.')}{/if}
+          </dd>
+        {/if}
+        {#if machine.addresses6?.length}
+          <dt>IPv6 address</dt>
+          <dd class="mono">
+            {#each machine.addresses6 as address (address)}<p>{address}</p>{/each}
+          </dd>
+        {/if}
         <dt>MACs</dt>
         <dd class="mono">{machine.macs?.join(', ')}</dd>
         <dt>Labels</dt>

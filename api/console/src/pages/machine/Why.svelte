@@ -20,6 +20,7 @@
   const links = $derived<Partial<Record<Remedy, { title: string; href: string; verb: Verb; kind: string }>>>({
     subnet: { title: 'Add a subnet', href: to(['objects', 'subnets'], { new: 1 }), verb: 'write', kind: 'subnets' },
     addresses: { title: 'See the subnets', href: to(['addresses']), verb: 'read', kind: 'subnets' },
+    subnets6: { title: 'See the IPv6 subnets', href: to(['objects', 'subnets6']), verb: 'read', kind: 'subnets6' },
     content: { title: 'See the install media', href: to(['content']), verb: 'read', kind: 'media' },
     bootenv: {
       title: 'See its bootenv',

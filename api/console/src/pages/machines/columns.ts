@@ -4,7 +4,7 @@ import type { Snippet } from 'svelte';
 import type { Column } from '../../parts/table';
 import type { Detailed } from '../../site/filter';
 import { joined } from '../../site/hardware';
-import { STATES, detailOf, installedOs, stateOf } from '../../site/machine';
+import { addressesOf, STATES, detailOf, installedOs, stateOf } from '../../site/machine';
 import { powerOf } from '../../site/power';
 import { CLAIMS } from '../pools/columns';
 
@@ -24,6 +24,7 @@ export const listedDetail = (machine: Detailed) => (stateOf(machine) === 'instal
 
 const EXTRAS: Column<Detailed>[] = [
   { id: 'description', title: 'Description', text: (it) => it.description },
+  { id: 'addresses6', title: 'IPv6 addresses', text: (machine) => machine.addresses6?.join(' '), isMono: true },
   { id: 'subnet', title: 'Subnet', text: (it) => it.subnet },
   { id: 'locked', title: 'Lock', text: (it) => it.locked && (it.locked.reason || 'locked') },
   { id: 'controller', title: 'BMC', text: (it) => it.bmc?.address, isMono: true },
@@ -74,7 +75,7 @@ export function columnsOf(cells: Cells, { hasPower, hasPools, lockedLength }: Tr
       isWide: true,
       isExtra: !hasPower,
     },
-    { id: 'address', title: 'Address', text: (it) => it.address, isMono: true },
+    { id: 'address', title: 'Address', text: (machine) => addressesOf(machine)[0], isMono: true },
     { id: 'mac', title: 'MAC', text: (it) => it.macs?.join(' '), cell: cells.macs, isMono: true, isWide: true },
     { id: 'os', title: 'OS', text: installedOs, isWide: true },
     { id: 'bootenv', title: 'Boots', text: (it) => it.bootenv, isWide: true },

@@ -2,6 +2,7 @@
 
 import kinds from 'virtual:kinds';
 import schemas from 'virtual:schemas';
+import { isUnknownKind } from '../../api/older';
 import type { Fields, Schema } from '../../api/types';
 import { LEASE_FIELDS, searchedFields } from '../../site/conditions';
 import { filtered, type Detailed } from '../../site/filter';
@@ -38,7 +39,12 @@ export const sources = () =>
 export async function groupOf(plural: string, text: string, signal: AbortSignal): Promise<Group> {
   const kind = kinds.find((it) => it.plural === plural);
   const fields = kind ? searchedFields(kind.key, schemas[plural]) : LEASE_FIELDS;
-  const { items, isWhole } = await search<Fields>({ plural, fields, text }, HITS_MAX, signal);
+  const { items, isWhole } = await search<Fields>({ plural, fields, text }, HITS_MAX, signal).catch(
+    (error: unknown) => {
+      if (!isUnknownKind(plural, error)) throw error;
+      return { items: [], isWhole: true };
+    },
+  );
   const hitOf = (item: Fields): Hit => {
     const [key, ...details] = fields.map((it) => item[it]);
     const name = line(key);
@@ -54,11 +60,11 @@ export async function groupOf(plural: string, text: string, signal: AbortSignal)
 const isNamed = (text: string) => (it: { name: string }) => it.name.toLowerCase() === text.toLowerCase();
 
 function groupOfMachines(title: string, found: Detailed[], linkOf: (name: string) => string, all: string): Group {
-  const hitOf = ({ name, address, macs, hardware, install, description }: Detailed): Hit => {
+  const hitOf = ({ name, address, addresses6, macs, hardware, install, description }: Detailed): Hit => {
     const model = joined([hardware?.vendor, hardware?.model], ' ');
     return {
       name,
-      details: [address, macs?.[0], model, hardware?.serial, install?.bootenv, description],
+      details: [address || addresses6?.[0], macs?.[0], model, hardware?.serial, install?.bootenv, description],
       link: linkOf(name),
     };
   };
@@ -77,13 +83,14 @@ export function machinesOf(machines: Detailed[], text: string, leased: unknown[]
 }
 
 export function discoveredOf(waiting: Schema['Discovered'][], text: string): Group {
-  const machines = waiting.map(({ name, mac, address, hardware }): Detailed => {
+  const machines = waiting.map(({ name, mac, address, address6, hardware }): Detailed => {
     const macs = [mac, ...hardware.cards.map((it) => it.mac)];
     return {
       name,
       uuid: (hardware.uuid ?? '').padEnd(36),
       macs,
       address,
+      addresses6: address6 ? [address6] : [],
       hardware,
       bootenv: '',
       labels: {},

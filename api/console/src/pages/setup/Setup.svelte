@@ -29,6 +29,7 @@
   <p class="row">
     <button onclick={probeAgain}>Look again</button>
     <a href={to(['objects', 'subnets'], { new: 1 })}>Add a subnet by hand</a>
+    {#if session.may('write', 'subnets6')}<a href={to(['objects', 'subnets6'], { new: 1 })}>Add an IPv6 subnet</a>{/if}
   </p>
 {/snippet}
 

@@ -1,5 +1,6 @@
 <!-- Leads an empty site from the first subnet to the first install. -->
 <script lang="ts">
+  import { readSubnets6 } from '../../api/older';
   import { read } from '../../api/request';
   import Command from '../../parts/Command.svelte';
   import Status from '../../parts/Status.svelte';
@@ -9,6 +10,7 @@
   import { command } from '../../site/words';
 
   const subnets = query(() => () => read('/subnets', { limit: 1 }), { on: ['subnet'] });
+  const subnets6 = query(() => readSubnets6, { on: ['subnet6'] });
   const bootenvs = query(() => () => read('/bootenvs'), { on: ['bootenv', 'medium', 'content'] });
   const machine = $derived(live.machines?.[0]?.name);
   const os = $derived(bootenvs.value?.items.find((bootenv) => bootenv.installs && bootenv.available)?.name);
@@ -19,7 +21,7 @@
       button: 'Set up the site',
       link: to(['setup']),
       commandLine: 'muster init',
-      isDone: subnets.value?.items.length,
+      isDone: subnets.value?.items.length || subnets6.value?.length,
     },
     {
       title: 'Add an OS',

@@ -1,6 +1,7 @@
 <!-- Installs, alerts, and what people have changed. The same things are one line. -->
 <script lang="ts">
   import kinds from 'virtual:kinds';
+  import { withKnownKinds } from '../../api/older';
   import { readAll } from '../../api/request';
   import type { Schema } from '../../api/types';
   import { time } from '../../site/clock.svelte';
@@ -24,7 +25,7 @@
     const ofContent = new Set(events.filter((it) => it.kind === 'content').map((it) => it.revision));
     return events.flatMap(({ at, kind, key, action, actor, object, revision }): Entry[] => {
       if (!at || !key || key === 'install_failed' || (ofContent.has(revision) && kind !== 'content')) return [];
-      const about = line(object?.machine ?? object?.address ?? object?.server ?? object?.node);
+      const about = line(object?.machine ?? object?.address ?? object?.address6 ?? object?.server ?? object?.node);
       if (kind === 'alert') return [{ at, what: alertWords(key), whom: about }];
       if (actor?.startsWith('machine:')) return [];
       return [{ at, what: `${actor ?? 'Somebody'} ${action} ${kind}`, whom: line(object?.name) || key }];
@@ -32,10 +33,12 @@
   }
 
   async function readMore() {
-    const asked = { kind: shown.join(), within_secs: HOUR_MS / 1000, after };
+    const asked = { within_secs: HOUR_MS / 1000, after };
     // If the history no longer goes back to `after`, the next read begins anew.
     after = undefined;
-    const { items, revision } = await readAll<Schema['Event']>('/events', asked);
+    const { items, revision } = await withKnownKinds(shown.join(), (kind) =>
+      readAll<Schema['Event']>('/events', { ...asked, kind }),
+    );
     const kept = asked.after ? entries.filter((it) => Date.parse(it.at) > Date.now() - HOUR_MS) : [];
     [entries, after] = [[...kept, ...entriesOf(items)], Math.max(revision, items.at(-1)?.revision ?? 0)];
     return entries;

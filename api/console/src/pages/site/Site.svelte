@@ -26,7 +26,7 @@
   );
   // A diagnosis asks all nodes, so it is read seldom.
   const diagnosis = query(() => health && (() => read('/diagnosis', { quick: 'true' })), {
-    on: ['alert', 'node', 'subnet', 'medium', 'bootenv', 'settings', 'job', 'power'],
+    on: ['alert', 'node', 'subnet', 'subnet6', 'medium', 'bootenv', 'settings', 'job', 'power'],
     everyMs: 30_000,
     restMs: 5000,
     keeps: true,

@@ -17,6 +17,7 @@ const SETTINGS = ['objects', 'settings', 'cluster'];
 
 const PAGES: Record<string, string[]> = {
   artifacts: ['objects', 'artifacts'],
+  dhcp6: ['objects', 'subnets6'],
   discovery: ['discovered'],
   journal: SETTINGS,
   objects: ['objects'],
@@ -35,7 +36,7 @@ const PAGES: Record<string, string[]> = {
 export function pageFor({ check, kind, key }: Finding, named?: string[]): string[] | undefined {
   if (kind === 'subnet' && key && ['pools', 'alerts'].includes(check)) return ['addresses', key];
   // It names a subnet, but the forwarders that it asks for are a setting.
-  if (check === 'dns') return SETTINGS;
+  if (check === 'dns' && kind !== 'subnet6') return SETTINGS;
   return named ?? PAGES[check];
 }
 

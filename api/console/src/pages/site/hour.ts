@@ -22,6 +22,7 @@ export interface Line {
 const ALERTS: Record<string, string> = {
   foreign_server: 'Another DHCP server answered',
   address_in_use: 'An unknown device used an address',
+  address_declined: 'A DHCPv6 client found another host at',
   minority: 'The quorum came back for',
   boot_stalled: 'Boot stopped',
   artifact_damaged: 'A damaged file was found on',
