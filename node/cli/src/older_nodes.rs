@@ -55,6 +55,14 @@ pub fn exit_code(result: &AttemptResult) -> Option<u8> {
         .or_else(|| stored_texts::exit_code_in(&result.message))
 }
 
+/// Whether a list has failed because the node is too old to have its kind. Any other list exists, even if it is empty.
+pub fn lacks_kind(error: &ClientError) -> bool {
+    matches!(
+        error,
+        ClientError::OlderNode(_) | ClientError::Problem { status: 404, .. }
+    )
+}
+
 /// Whether the node is too old to search machines by their agents.
 pub fn lacks_agent_field(error: &ClientError) -> bool {
     matches!(error, ClientError::Problem { detail, .. } if detail.contains("have no field `agent`"))

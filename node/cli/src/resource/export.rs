@@ -14,7 +14,7 @@ use serde_json::{Map, Value, json};
 
 use super::search;
 use crate::requests::{list_of, pages};
-use crate::{Context, Error};
+use crate::{Context, Error, older_nodes};
 
 /// The first line of each file. Only files that begin with it are replaced or removed.
 const MARK: &str = "# Written by `muster export`. The next export replaces this file.";
@@ -27,7 +27,7 @@ pub async fn export(context: &Context, dir: Option<&Path>) -> Result<(), Error> 
     for kind in ObjectKind::ALL {
         let blank = kind.blank().fields();
         let objects = match pages(context, list_of(kind), None).await {
-            Err(Error::Api(ClientError::OlderNode(_))) => continue,
+            Err(Error::Api(error)) if older_nodes::lacks_kind(&error) => continue,
             Err(Error::Api(ClientError::Problem { status: 403, .. })) => {
                 unread.push(kind.plural());
                 continue;
