@@ -347,7 +347,7 @@ async fn in_use(
     });
     needed.extend(
         app.cluster
-            .read(|state| needed_subnets6(state, &found, written)),
+            .read(|state| needed_subnets6(state, objects, written)),
     );
     found.extend(needed);
     found.extend(app.cluster.read(|state| others_in_use(state, objects)));
@@ -362,24 +362,30 @@ fn why_addressed6(state: &State, name: &str) -> Option<String> {
     ))
 }
 
-/// The IPv6 subnets in which the machines that stay have addresses, unless a written subnet takes over the prefix.
+/// Those of these objects that are IPv6 subnets in which a machine has an address, unless a written subnet takes over the
+/// prefix. An export by a client of 0.5.0 lacks these subnets, and its prune must not cut their machines off.
 fn needed_subnets6(
     state: &State,
-    staying: &BTreeMap<Key, String>,
+    objects: &BTreeSet<Key>,
     written: &[Object],
 ) -> BTreeMap<Key, String> {
+    let mut needed = BTreeMap::new();
+    if objects.iter().all(|(kind, _)| *kind != ObjectKind::Subnet6) {
+        return needed;
+    }
     let new_subnets = written.iter().filter_map(Subnet6::of);
     let taken_over: BTreeSet<_> = new_subnets.map(|subnet| subnet.cidr).collect();
-    let mut needed = BTreeMap::new();
-    for machine in staying
-        .keys()
-        .filter_map(|(_, name)| state.get::<Machine>(name))
-    {
+    for machine in state.all::<Machine>() {
         let addresses = state.addresses6_of(machine).into_iter();
         let subnets = addresses.filter_map(|address| state.subnet6_with(address));
         for subnet in subnets.filter(|subnet| !taken_over.contains(&subnet.cidr)) {
-            let reason = format!("machine `{}` stays and needs it", machine.name);
-            needed.insert((ObjectKind::Subnet6, subnet.name.clone()), reason);
+            let key = (ObjectKind::Subnet6, subnet.name.clone());
+            needed.entry(key).or_insert_with(|| {
+                format!(
+                    "machine `{}` has an address in it; to delete it anyway, run `muster subnets6 delete {}`",
+                    machine.name, subnet.name
+                )
+            });
         }
     }
     needed
