@@ -8,6 +8,7 @@ use serde_json::{Value, json};
 fn small(kind: ObjectKind) -> Value {
     match kind {
         ObjectKind::Subnet => json!({"cidr": "10.9.0.0/24"}),
+        ObjectKind::Subnet6 => json!({"cidr": "2001:db8:77::/64"}),
         ObjectKind::Template => json!({"contents": "x"}),
         ObjectKind::Content => json!({"version": "1.0.0"}),
         ObjectKind::Machine => json!({"macs": ["52:54:00:00:00:09"]}),

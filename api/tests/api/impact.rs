@@ -48,7 +48,7 @@ async fn hurts(api: &Api, request: &str, body: &Value) -> String {
 }
 
 /// Checks the dry runs of requests. An empty text means that nobody is hurt.
-async fn check(api: &Api, cases: &[(&str, Value, &str)]) {
+pub async fn check(api: &Api, cases: &[(&str, Value, &str)]) {
     for (request, body, expected) in cases {
         let said = hurts(api, request, body).await;
         assert!(said.contains(*expected), "{request} {body}: {said}");

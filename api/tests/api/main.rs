@@ -37,6 +37,7 @@ mod idempotency;
 mod impact;
 mod in_use;
 mod installs;
+mod ipv6;
 mod journal;
 mod large_apply;
 mod leases;

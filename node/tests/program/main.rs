@@ -28,6 +28,7 @@ mod import;
 mod import_cobbler;
 mod import_provisioners;
 mod in_use;
+mod ipv6;
 mod lease_files;
 mod login;
 mod media;

@@ -13,9 +13,10 @@ use rustls::pki_types::pem::PemObject as _;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use serde_json::Value;
 
+use crate::ipv6;
 use crate::offered::{kept, stored};
-use crate::process::workstation::Workstation;
-use crate::process::{serve, started};
+use crate::process::workstation::{Workstation, until};
+use crate::process::{Operator, said, serve, started};
 use crate::site_files::machines;
 
 /// The commands that came with 0.3.0.
@@ -255,4 +256,91 @@ fn with_the_last_release_commands_end_as_with_this_version() {
         let code = new.command(&line).output().unwrap().status.code();
         old.check(&line, code.unwrap(), "");
     }
+}
+
+#[test]
+#[ignore = "needs the lab"]
+fn with_the_last_release_as_node_ipv6_waits_for_the_upgrade() {
+    let user = Workstation::new();
+    let mut site = user.old_site("a");
+    let check = |line: &str, code, part| user.check(&format!("--data-dir a {line}"), code, part);
+    check("status", 0, "muster init");
+    check("machines list", 0, "a-1");
+    check("export out", 0, "exported");
+    check("subnets6 list", 3, "does not exist");
+    check("support bundle bundle.tar.gz", 0, "");
+    let problems = user
+        .program("tar")
+        .args(["-xzOf", "bundle.tar.gz", "--wildcards", "*/problems.txt"])
+        .output();
+    assert_eq!(said(&problems.unwrap()), "");
+
+    assert_eq!(site.node.take().unwrap().stop(), 0);
+    let _upgraded = started(&mut serve(&site.dir), &site.dir);
+    fs::write(
+        user.path("six.yaml"),
+        "{kind: subnet6, name: six, cidr: '2001:db8:77::/64'}",
+    )
+    .unwrap();
+    for line in ["apply -f six.yaml", "subnets6 create -f six.yaml"] {
+        check(line, 4, "muster cluster finalize");
+    }
+    until("the upgrade to be finalized", || {
+        let finalized = user.command("--data-dir a cluster finalize --yes").output();
+        finalized.unwrap().status.success()
+    });
+    check("apply -f six.yaml", 0, "six");
+}
+
+#[test]
+#[ignore = "needs the lab"]
+fn with_the_last_release_as_client_a_site_with_ipv6_is_read() {
+    let (user, site) = ipv6::site();
+    let ipv4 =
+        "- {kind: subnet, name: four, cidr: 192.0.2.0/24, pools: [192.0.2.100-192.0.2.109]}\n";
+    ipv6::ip("address add 192.0.2.11/24 dev nic");
+    Operator::of(&site.dir).apply(ipv4);
+    fs::write(user.path("site.yaml"), format!("{}{ipv4}", ipv6::OBJECTS)).unwrap();
+    for (line, part) in [
+        ("subnets list", "192.0.2.0/24"),
+        ("leases list", ""),
+        ("leases why lab-1", "subnet four"),
+        ("cluster status", ipv6::VIRTUAL_IP),
+        ("nodes list", "n1"),
+        ("settings get cluster", "lease_secs"),
+        ("machines list", "lab-1"),
+        ("machines timeline lab-1", "bound"),
+        ("machines boots", "lab-1"),
+        ("machines discovered", "7xk2q53"),
+        ("boot explain lab-1", "target: local"),
+        ("ansible-inventory --list", "lab-1"),
+        ("zones names lab.example", ipv6::MACHINE),
+        ("events list", "address_declined"),
+        ("audit list", "subnet6"),
+        ("history machine lab-1", "created"),
+        ("sets list", "default"),
+        ("sets get default", "subnet6"),
+        ("roles list", "viewer"),
+        ("doctor", "address_declined"),
+        ("support bundle bundle.tar.gz", "bundle.tar.gz"),
+        ("export", "kind: subnet\n"),
+        ("diff -f site.yaml", ""),
+        ("apply -f site.yaml --prune --yes", "kept"),
+        // Its export lacks the IPv6 subnet, which must stay because a machine needs it.
+        ("export out", "exported"),
+        ("apply -f out --prune --yes", "kept"),
+    ] {
+        let output = user
+            .old_program()
+            .args(["--data-dir", "lab"])
+            .args(line.split(' '))
+            .output()
+            .unwrap();
+        assert!(
+            output.status.success() && said(&output).contains(part),
+            "{line}: {}",
+            said(&output)
+        );
+    }
+    user.check("--data-dir lab subnets6 list", 0, "six");
 }

@@ -52,12 +52,17 @@ impl Workstation {
 
     /// The same with the last released version.
     pub fn old_site(&self, name: &str) -> Site {
+        let mut old = self.old_program();
+        old.args(serve(&self.path(name)).get_args()).arg("--found");
+        self.site_by(name, old.stdout(Stdio::null()).stderr(Stdio::null()))
+    }
+
+    /// The program of the last released version.
+    pub fn old_program(&self) -> Command {
         let script = "../deploy/build/previous.sh";
         let kept = Command::new(script).arg("--kept").output().unwrap();
         assert!(kept.status.success(), "{}", said(&kept));
-        let mut old = self.program(said(&kept).trim());
-        old.args(serve(&self.path(name)).get_args()).arg("--found");
-        self.site_by(name, old.stdout(Stdio::null()).stderr(Stdio::null()))
+        self.program(said(&kept).trim())
     }
 
     pub fn site_by(&self, name: &str, command: &mut Command) -> Site {
