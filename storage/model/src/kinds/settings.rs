@@ -126,7 +126,7 @@ pub struct Settings {
     pub protect_in_use: bool,
     /// Whether the serial consoles of machines are recorded during installs. A PUT that leaves this out keeps it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    #[schemars(extend("examples" = [false]))]
+    #[schemars(extend("examples" = [true]))]
     pub record_consoles: bool,
     /// The longest IP packet that TFTP sends, 576 to 1500 bytes. Set it if a tunnel lies between the nodes and the
     /// machines. A PUT that leaves this out keeps it.
