@@ -15,6 +15,7 @@ use axum::response::sse::{Event, KeepAlive, Sse};
 use futures::stream::{self, Stream, StreamExt as _};
 use muster_raft::Follow;
 use muster_storage::access::Rights;
+use muster_storage::model::ObjectKind;
 use muster_storage::{Change, Revision};
 use muster_types::events::{self as api, EventQuery};
 use muster_types::limits::{PAGE_DEFAULT, PAGE_MAX};
@@ -49,7 +50,12 @@ pub fn bind(handlers: &mut Handlers) {
 
 fn wants_kind(filter: &EventQuery, known: &str) -> bool {
     // Lists have plural names.
-    let is = |kind: &str| kind == known || kind.strip_suffix('s') == Some(known);
+    let mut kinds = ObjectKind::ALL.into_iter();
+    let plural = kinds
+        .find(|kind| kind.singular() == known)
+        .map(ObjectKind::plural);
+    let is =
+        |kind: &str| kind == known || Some(kind) == plural || kind.strip_suffix('s') == Some(known);
     filter.kind.as_ref().is_none_or(|it| it.split(',').any(is))
 }
 
