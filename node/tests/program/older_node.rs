@@ -286,7 +286,7 @@ fn with_the_last_release_as_node_ipv6_waits_for_the_upgrade() {
         check(line, 4, "muster cluster finalize");
     }
     until("the upgrade to be finalized", || {
-        let finalized = user.command("--data-dir a cluster finalize --yes").output();
+        let finalized = user.command("--data-dir a cluster finalize").output();
         finalized.unwrap().status.success()
     });
     check("apply -f six.yaml", 0, "six");
