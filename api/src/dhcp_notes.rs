@@ -9,7 +9,7 @@ use muster_storage::State;
 use muster_storage::access::Rights;
 use muster_storage::command::{DhcpClient, Traits};
 use muster_storage::model::{Lease, LeaseState, ObjectKind, Reservation, Subnet};
-use muster_types::leases::{DhcpNote, DhcpNoteCode};
+use muster_types::dhcp::{DhcpNote, DhcpNoteCode};
 use uuid::Uuid;
 
 use crate::App;

@@ -14,7 +14,7 @@ use muster_storage::model::{
     Arch, ClientKey, Loader, Mac, Machine, RecordValue, Subnet, SubnetMode,
 };
 use muster_storage::state::{Classified, Layer, LayerSource};
-use muster_types::leases::{DhcpNote, DhcpNoteCode};
+use muster_types::dhcp::{DhcpNote, DhcpNoteCode};
 
 use crate::access::visible;
 

@@ -11,7 +11,7 @@ use serde_json::json;
 
 use crate::endpoint::Needs::Right;
 use crate::endpoint::{Endpoint, post};
-use crate::values::{ADDRESS6, MAC};
+use crate::values::{ADDRESS, ADDRESS6, MAC};
 
 endpoints! {
     /// Compare what another DHCP server has answered with what this cluster would answer. Subnets that are off count as
@@ -88,5 +88,26 @@ answers! {
         pub last_seen_here?: Option<bool>,
         /// Why it gets no address.
         pub why?: Option<String> = "the mode of the subnet is `off`",
+    }
+}
+
+words! {
+    /// What a note of DHCP is about.
+    pub enum DhcpNoteCode {
+        OtherBootServer = "other_boot_server", NoBootFile = "no_boot_file", PortReservation = "port_reservation",
+    }
+}
+
+answers! {
+    /// Something that DHCP does to a client, and that may keep it from booting as expected.
+    pub struct DhcpNote {
+        /// What it is about.
+        pub code: DhcpNoteCode,
+        /// The note, with the remedy if there is one.
+        pub text: String = "DHCP sends it to the boot server 10.77.0.9",
+        /// The client that has asked, if the note is about a request.
+        pub mac?: Option<String> = MAC,
+        /// The reserved address, if the note is about one.
+        pub address?: Option<String> = ADDRESS,
     }
 }

@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 
 use crate::dhcp::Dhcp6Answer;
+use crate::dhcp::DhcpNote;
 use crate::endpoint::Needs::{OfKind, Right};
 use crate::endpoint::{Dry, Endpoint, delete, get, post};
 use crate::objects::{ETAG, Stored};
@@ -62,13 +63,6 @@ words! {
     /// Whether a client still has its lease, and if not, why.
     pub enum LeaseState from muster_model::LeaseState {
         Bound = "bound", Released = "released", Declined = "declined", Expired = "expired",
-    }
-}
-
-words! {
-    /// What a note of DHCP is about.
-    pub enum DhcpNoteCode {
-        OtherBootServer = "other_boot_server", NoBootFile = "no_boot_file", PortReservation = "port_reservation",
     }
 }
 
@@ -173,18 +167,6 @@ answers! {
         pub unheard: Vec<String> = ["n1"],
         /// Why the client got no boot file, and who holds the reservation of its switch port.
         pub notes?: Vec<DhcpNote>,
-    }
-
-    /// Something that DHCP does to a client, and that may keep it from booting as expected.
-    pub struct DhcpNote {
-        /// What it is about.
-        pub code: DhcpNoteCode,
-        /// The note, with the remedy if there is one.
-        pub text: String = "DHCP sends it to the boot server 10.77.0.9",
-        /// The client that has asked, if the note is about a request.
-        pub mac?: Option<String> = MAC,
-        /// The reserved address, if the note is about one.
-        pub address?: Option<String> = ADDRESS,
     }
 
     /// A lease as it was after a change.

@@ -10,10 +10,10 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use crate::dhcp::Dhcp6Answer;
+use crate::dhcp::DhcpNote;
 use crate::endpoint::Media::Text;
 use crate::endpoint::Needs::{OfKind, Right};
 use crate::endpoint::{Dry, Endpoint, delete, get, patch, post, put};
-use crate::leases::DhcpNote;
 use crate::values::{ADDRESS, ADDRESS6, DIGEST, Done, Fields, MAC, Page, REVISION, Raw, Time};
 use crate::writes::CHECK_WARNING;
 

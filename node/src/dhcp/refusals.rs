@@ -8,7 +8,7 @@ use dhcproto::v4::MessageType;
 use muster_api::dhcp_notes;
 use muster_api::node::About;
 use muster_storage::{Mac, State};
-use muster_types::leases::{DhcpNote, DhcpNoteCode};
+use muster_types::dhcp::{DhcpNote, DhcpNoteCode};
 use serde::{Deserialize, Serialize};
 
 use super::decide::Reason;

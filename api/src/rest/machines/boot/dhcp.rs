@@ -3,7 +3,7 @@
 use muster_storage::State;
 use muster_storage::access::Rights;
 use muster_storage::model::{ClientKey, Mac};
-use muster_types::leases::{DhcpNote, DhcpNoteCode};
+use muster_types::dhcp::{DhcpNote, DhcpNoteCode};
 use muster_types::machines::BootPlan;
 
 use crate::access::visible;

@@ -2,7 +2,7 @@
 
 use muster_storage::State;
 use muster_storage::model::{Machine, ObjectKind, Settings};
-use muster_types::leases::DhcpNoteCode;
+use muster_types::dhcp::DhcpNoteCode;
 use muster_types::machines::{BootPlan, BootTarget, WaitReason};
 
 /// The plan in one line. It says nothing that the other fields do not say, so hide those first.
