@@ -39,7 +39,7 @@ fn check_names(desk: &Workstation, site: &Site) {
         ("users token ", "admin"),
         ("cluster drain n", "n1"),
         ("context use ", "lab local"),
-        ("explain subn", "subnet"),
+        ("explain subn", "subnet subnet6"),
         ("explain subnet.classes.ma", "subnet.classes.match"),
         ("pause", ""),
     ] {
