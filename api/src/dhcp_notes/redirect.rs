@@ -234,16 +234,13 @@ impl Trial<'_> {
         BootData::of(self.state, &client, subnet)
     }
 
-    /// What keeps the firmware away, or the iPXE that it loads. For the firmware, also the file that it is to load.
+    /// What keeps the firmware away, or the iPXE that it loads. For the firmware, also the file that the site has set.
     fn cause(&self, method: Method, arch: Arch) -> Option<(Setting, Option<String>)> {
         let firmware = self.boot_data(method.firmware(arch))?;
         // Muster's own file for HTTP Boot is a URL, and so is its script for iPXE.
         let has_own_url = method == Method::HttpBoot && firmware.file.is_none();
         if let Some(cause) = firmware.cause(self.state).filter(|_| !has_own_url) {
-            let file = firmware
-                .file
-                .map_or_else(|| "iPXE".to_owned(), |file| file.value);
-            return Some((cause, Some(file)));
+            return Some((cause, firmware.file.map(|file| file.value)));
         }
         let ipxe = self.boot_data(method.ipxe(arch))?;
         let is_redirected = firmware.starts_ipxe() && !ipxe.starts_ipxe();
