@@ -186,7 +186,7 @@ fn only_the_machine_gets_its_token_also_after_a_release_and_a_decline_raises_an_
         );
         let script = script_for(OWN)?;
         ensure!(
-            script.contains("token=mbt_") && script.contains(&format!("own={OWN} ")),
+            script.contains("token=mmt_") && script.contains(&format!("own={OWN} ")),
             "{script}"
         );
 
