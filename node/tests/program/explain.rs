@@ -63,6 +63,21 @@ fn ask(dir: &Path, request: &str) -> Value {
     serde_json::from_str(&answer.replace(&PEMS[0].1, &PEMS[0].0)).unwrap()
 }
 
+/// Gives a bootenv what the source of its first named initrd needs, once the field `name` of the initrd has this value.
+fn fit_initrd_source(bootenv: &mut Value, name: &str, value: &Value) {
+    match (name, value.as_str()) {
+        ("source", Some("file")) => {
+            let path = bootenv["named_initrds"][0]["path"].clone();
+            bootenv["files"] = json!([{"path": path, "template": "preseed"}]);
+        }
+        ("source", Some("iso")) | ("path", None) => {
+            bootenv["system"] = "debian-12".into();
+            bootenv["named_initrds"] = json!([{"name": "extra.gz", "source": "iso"}]);
+        }
+        _ => {}
+    }
+}
+
 /// A valid object, and a map in it whose fields are checked.
 struct Sample<'a> {
     dir: &'a Path,
@@ -87,6 +102,9 @@ impl Sample<'_> {
         if self.pointer == "/classes/0/match" {
             // Nor can a class name itself.
             object["classes"][0]["name"] = "own".into();
+        }
+        if let Some(bootenv) = self.pointer.strip_suffix("/named_initrds/0") {
+            fit_initrd_source(object.pointer_mut(bootenv).unwrap(), name, value);
         }
         let fields = object
             .pointer_mut(&self.pointer)
@@ -149,6 +167,12 @@ impl Sample<'_> {
             fields.clear();
             fields.insert("verbs".to_owned(), json!(["claim"]));
             fields.insert("kinds".to_owned(), json!(["pools"]));
+        }
+        if name == "final_file" {
+            // It names one of the files of a bootenv that installs.
+            fields.insert("installs".to_owned(), true.into());
+            let file = json!({"path": "preseed.cfg", "template": "preseed"});
+            fields.insert("files".to_owned(), json!([file]));
         }
         if self.kind == ObjectKind::User && name == "password" {
             // Without one it is a robot, which needs roles.
