@@ -139,7 +139,7 @@ impl Sample<'_> {
         if is_step {
             // A step does exactly one thing, and only some have a time-out.
             let things = [
-                "task", "workflow", "install", "boot", "reboot", "power", "approve",
+                "task", "workflow", "install", "boot", "reboot", "power", "firmware", "approve",
             ];
             fields.retain(|name, _| !things.contains(&name.as_str()));
             if name == "delegate_to" {
@@ -173,6 +173,9 @@ impl Sample<'_> {
             fields.insert("installs".to_owned(), true.into());
             let file = json!({"path": "preseed.cfg", "template": "preseed"});
             fields.insert("files".to_owned(), json!([file]));
+        }
+        if name == "locks_profile" {
+            fields.insert("profile".to_owned(), "rack".into());
         }
         if self.kind == ObjectKind::User && name == "password" {
             // Without one it is a robot, which needs roles.
