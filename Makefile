@@ -246,7 +246,7 @@ rules: rocksdb
 	cargo test $(workspace) --config profile.dev.package.muster-model.opt-level=0 --test model -- $(TESTS)
 
 # Simulated clusters from seeds: `make sim SEEDS=2000 FIRST=1`, or one again with its trace: `make sim SEED=7`.
-SEEDS ?= 200
+SEEDS ?= 300
 FIRST ?= 1
 SEED ?=
 sim: rocksdb

@@ -205,7 +205,7 @@ mod long {
     #[ignore = "slow"]
     fn seeds_hold() {
         let first = number(FIRST).unwrap_or(1);
-        let seeds = first..first + number(SEEDS).unwrap_or(200);
+        let seeds = first..first + number(SEEDS).unwrap_or(300);
         match named_mutant() {
             Some(mutant) => assert!(
                 catching(mutant, seeds).is_some(),

@@ -132,6 +132,9 @@ def require_passed(layout: Plan, known: Verdicts) -> bool:
     names = [suite.name for suite in layout.suites if judge.is_due(suite, known)]
     if names:
         raise Problem(f"these suites are due: {', '.join(names)}; run `make suites ALL=1` first")
+    print("The version and the commit on which each suite and each long test last passed:")
+    for suite in layout.suites:
+        print(*judge.versions(suite, known), sep="\n")
     return True
 
 

@@ -23,6 +23,8 @@ class Suite:
     needs: tuple[str, ...]
     paths: tuple[str, ...]
     long: bool
+    # The tests of a long suite that have to pass on each version. For the others, an earlier verdict counts.
+    each_version: tuple[str, ...]
 
     def has(self, test: str) -> bool:
         return is_long(test) == self.long and test.startswith(self.tests)
@@ -75,7 +77,8 @@ class Plan:
             is_in_gate = any(self.is_in_gate(test, part) for part in [*self.gate, "slow"])
             if not is_in_gate and not any(suite.has(test) for suite in self.suites):
                 found.append(f"the test `{test}` belongs nowhere; add it to a suite")
-        for entries in [*self.gate.values(), self.slow, *(suite.tests for suite in self.suites)]:
+        of_suites = [suite.tests + suite.each_version for suite in self.suites]
+        for entries in [*self.gate.values(), self.slow, *of_suites]:
             found += [f"no test begins with `{entry}`" for entry in unused(entries, tests)]
         for entries in [self.paths_for_no_suite, *(suite.paths for suite in self.suites)]:
             found += [f"no file begins with `{entry}`" for entry in unused(entries, files)]
@@ -96,6 +99,7 @@ def read() -> Plan:
             needs=tuple(fields.get("needs", [])),
             paths=tuple(fields.get("paths", [])),
             long=fields.get("long", False),
+            each_version=tuple(fields.get("each_version", [""])),
         )
         for name, fields in document["suites"].items()
     ]

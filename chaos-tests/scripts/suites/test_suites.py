@@ -18,7 +18,7 @@ paths = {for_no_suite = ["docs/", "verdicts.txt"]}
 [suites]
 cluster = {tests = ["stories cluster::"], paths = ["raft/"]}
 api = {tests = ["program sign_on::"], paths = ["api/", "docs/api.md"]}
-long = {long = true, tests = [""]}
+long = {long = true, tests = [""], each_version = ["stories cluster::"]}
 """
 TESTS = ["stories cluster::restart", "stories cluster::join", "program sign_on::a", "program apply::a"]
 
@@ -67,6 +67,26 @@ class Suites(unittest.TestCase):
     def test_a_long_suite_is_due_with_each_version(self) -> None:
         self.commit({"Cargo.toml": 'version = "1.1.0"'})
         self.assertEqual(self.due(), ["cluster", "api", "long"])
+
+    def test_only_the_named_long_tests_run_again_for_a_new_version(self) -> None:
+        self.enterContext(contextlib.redirect_stdout(io.StringIO()))
+        suite = self.plan.suite("long")
+        kept, repeated, added = "program long::a", "stories cluster::long::b", "program long::c"
+        earlier = history.head()
+        for test in [kept, repeated]:
+            self.known.add(suite, Verdict("long", True, earlier, 1, test))
+        self.commit({"Cargo.toml": 'version = "1.1.0"'})
+
+        run = SuiteRun(suite, self.known, Judge(self.plan).passed(suite, self.known))
+        run.begin({kept, repeated, added})
+        self.assertEqual(run.left(), {repeated, added})
+        for test in run.left():
+            run.record(test, True, 1)
+        self.assertNotIn("long", self.due())
+        self.assertCountEqual(
+            [line.split(maxsplit=2) for line in Judge(self.plan).versions(suite, self.known)],
+            [["1.0.0", earlier, kept], ["1.1.0", history.head(), repeated], ["1.1.0", history.head(), added]],
+        )
 
     def test_a_verdict_on_an_unknown_commit_does_not_count(self) -> None:
         self.known.add(self.plan.suite("api"), Verdict("api", True, "0123456789", 1, WHOLE))

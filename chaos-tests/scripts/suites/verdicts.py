@@ -67,7 +67,8 @@ class Judge:
         changed = self.changed_since(verdict.commit)
         if changed is None:
             return "this clone does not have that commit"
-        if suite.long and self.version(verdict.commit) != self.version("HEAD"):
+        is_for_one_version = verdict.test == WHOLE or verdict.test.startswith(suite.each_version)
+        if suite.long and is_for_one_version and self.version(verdict.commit) != self.version("HEAD"):
             return "that was another version"
         if self.strict and not suite.long:
             causes = [path for path in changed if self.plan.is_code(path)]
@@ -82,6 +83,14 @@ class Judge:
 
     def is_due(self, suite: Suite, verdicts: Verdicts) -> bool:
         return all(verdict.test != WHOLE for verdict in self.passed(suite, verdicts))
+
+    def versions(self, suite: Suite, verdicts: Verdicts) -> list[str]:
+        """A line for a short suite, or for each test of a long one: the version on which it last passed."""
+        passed = [verdict for verdict in self.passed(suite, verdicts) if (verdict.test == WHOLE) != suite.long]
+        return [
+            f"{self.version(verdict.commit):8}{verdict.commit}  {verdict.test if suite.long else 'suite ' + suite.name}"
+            for verdict in passed
+        ]
 
     def describe(self, suite: Suite, verdicts: Verdicts) -> str:
         """One line about the suite, and one for each test that has failed."""
