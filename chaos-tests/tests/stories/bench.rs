@@ -94,9 +94,13 @@ fn boot() -> Result<()> {
             "4 clients, window 4 | Muster |",
             3,
         ),
-        ("Scripts", "scripts | 8 |", 3),
-        ("Scripts", "rendered files | 8 |", 3),
+        ("Scripts", "scripts of a Debian install | Muster |", 3),
+        ("Scripts", "small scripts | Muster |", 3),
+        ("Scripts", "small scripts | Muster before |", 3),
+        ("Scripts", "rendered files | Muster |", 3),
         ("50 packages", "4 clients | Muster |", 3),
     ];
-    fills(Command::new(built(BENCH)?).arg("boot"), &figures).map(drop)
+    let mut command = Command::new(built(BENCH)?);
+    command.args(["boot", "--before"]).arg(built("muster")?);
+    fills(&mut command, &figures).map(drop)
 }

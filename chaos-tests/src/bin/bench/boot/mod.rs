@@ -2,15 +2,18 @@
 //! from nginx by HTTP and from tftpd-hpa and dnsmasq by TFTP, by the same clients.
 
 mod http;
+mod installs;
 mod load;
 mod media;
 mod report;
 mod servers;
 
 use std::net::Ipv4Addr;
+use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, ensure};
+use clap::builder::RangedU64ValueParser;
 use clap::{Args, ValueEnum};
 use muster_chaos::clients::dhcp::summary::Latency;
 use muster_chaos::clients::tftp::{Settings, Transfer};
@@ -19,11 +22,14 @@ use self::load::{Client, Load};
 use self::servers::{Kind, Servers};
 use crate::table::progress;
 
-#[derive(Args)]
+#[derive(Args, Clone)]
 pub struct Flags {
     /// A run of seconds with Muster alone, to test the benchmark.
     #[arg(long)]
     quick: bool,
+    /// Also measure the scripts and rendered files of three nodes of this binary, for example the last release.
+    #[arg(long, value_name = "BINARY")]
+    before: Option<PathBuf>,
     /// Only these parts.
     #[arg(long, value_enum, value_delimiter = ',', default_values_t = Part::ALL)]
     parts: Vec<Part>,
@@ -55,7 +61,7 @@ pub struct Flags {
     #[arg(long, default_value_t = 1000)]
     machines: usize,
     /// Machines that fetch scripts and rendered files at a time.
-    #[arg(long, default_value_t = 64)]
+    #[arg(long, default_value_t = 64, value_parser = RangedU64ValueParser::<usize>::from(1..=100))]
     booting: usize,
 }
 
@@ -92,6 +98,21 @@ impl Flags {
         self
     }
 
+    /// What the nodes of `--before` have to serve.
+    fn of_before(&self) -> Self {
+        Self {
+            parts: vec![Part::Rendered],
+            servers: vec![Kind::Muster],
+            ..self.clone()
+        }
+    }
+
+    /// All that are measured.
+    fn contenders(&self) -> Vec<Kind> {
+        let before = self.before.as_ref().map(|_| Kind::Before);
+        self.servers.iter().copied().chain(before).collect()
+    }
+
     fn tftp(&self, window: u16) -> Settings {
         const WAITS: [Duration; 9] = [Duration::from_secs(1); 9];
         Settings {
@@ -123,7 +144,11 @@ impl Flags {
                 }
                 Part::Rendered => {
                     let clients = self.booting;
-                    works.extend([Work::Scripts { clients }, Work::Files { clients }]);
+                    works.extend([
+                        Work::Installs { clients },
+                        Work::Scripts { clients },
+                        Work::Files { clients },
+                    ]);
                 }
             }
         }
@@ -146,6 +171,8 @@ enum Work {
     Scripts { clients: usize },
     /// The same with a rendered file.
     Files { clients: usize },
+    /// Each fetches the script that starts the install of Debian on its own machine.
+    Installs { clients: usize },
 }
 
 impl Work {
@@ -155,9 +182,12 @@ impl Work {
             Self::Http { .. } | Self::Image { .. } | Self::Packages { .. } => {
                 matches!(kind, Kind::Muster | Kind::Nginx)
             }
-            Self::Tftp { window: 1, .. } => kind != Kind::Nginx,
+            Self::Tftp { window: 1, .. } => !matches!(kind, Kind::Nginx | Kind::Before),
             // Neither tftpd-hpa 5.2 nor dnsmasq knows RFC 7440.
-            Self::Tftp { .. } | Self::Scripts { .. } | Self::Files { .. } => kind == Kind::Muster,
+            Self::Tftp { .. } => kind == Kind::Muster,
+            Self::Scripts { .. } | Self::Files { .. } | Self::Installs { .. } => {
+                matches!(kind, Kind::Muster | Kind::Before)
+            }
         }
     }
 }
@@ -177,17 +207,19 @@ struct Cell {
 
 pub fn run(flags: Flags) -> Result<()> {
     let flags = flags.shortened();
-    let servers = Servers::start(&flags)?;
-    servers.verify(&flags)?;
+    let servers = Servers::start(&flags, None)?;
+    let start_before = |binary| Servers::start(&flags.of_before(), Some(binary));
+    let before = flags.before.as_deref().map(start_before).transpose()?;
     let works = flags.works();
     let mut cells = Vec::new();
     for round in 0..flags.rounds {
         for &work in &works {
-            for kind in turn(&flags.servers, round) {
+            for kind in turn(&flags.contenders(), round) {
                 if !work.suits(kind) {
                     continue;
                 }
-                let cell = measure(&flags, &servers, kind, work)
+                let own = before.as_ref().filter(|_| kind == Kind::Before);
+                let cell = measure(&flags, own.unwrap_or(&servers), kind, work)
                     .with_context(|| format!("{}, {work:?}", kind.name()))?;
                 progress(round, flags.rounds, &report::line(&cell));
                 cells.push(cell);
@@ -239,12 +271,17 @@ fn measure(flags: &Flags, servers: &Servers, kind: Kind, work: Work) -> Result<C
         Work::Files { clients } => load.run(clients, |client| {
             http::get_repeatedly(client, server, &servers.files)
         }),
+        Work::Installs { clients } => load.run(clients, |client| {
+            installs::get_script_repeatedly(client, server)
+        }),
     }?;
     let counted = match work {
         Work::Http { .. } | Work::Image { .. } | Work::Packages { .. } | Work::Tftp { .. } => {
             outcome.octets as f64
         }
-        Work::Scripts { .. } | Work::Files { .. } => outcome.answered.len() as f64,
+        Work::Scripts { .. } | Work::Files { .. } | Work::Installs { .. } => {
+            outcome.answered.len() as f64
+        }
     };
     ensure!(counted > 0.0, "nothing came");
     Ok(Cell {

@@ -53,7 +53,7 @@ pub fn line(cell: &Cell) -> String {
         Work::Http { .. } | Work::Image { .. } | Work::Packages { .. } | Work::Tftp { .. } => {
             format!("{:.1} MiB/s", cell.rate / MEBIBYTE)
         }
-        Work::Scripts { .. } | Work::Files { .. } => {
+        Work::Scripts { .. } | Work::Files { .. } | Work::Installs { .. } => {
             let latency = &cell.latency;
             format!(
                 "{:.0}/s, p50 {:.1} ms, p99 {:.1} ms",
@@ -112,32 +112,37 @@ fn out_of_an_iso(flags: &Flags, cells: &[Cell]) -> String {
 fn rendered(flags: &Flags, cells: &[Cell]) -> String {
     let clients = flags.booting;
     let works = [
-        ("scripts", Work::Scripts { clients }),
+        ("scripts of a Debian install", Work::Installs { clients }),
+        ("small scripts", Work::Scripts { clients }),
         ("rendered files", Work::Files { clients }),
     ];
-    let rows = works
-        .into_iter()
-        .filter(|_| flags.servers.contains(&Kind::Muster))
-        .map(|(what, work)| {
-            let cells = || of(cells, Kind::Muster, work);
-            let rounds: Vec<String> = cells()
-                .map(|cell| format!("{:.1}", cell.latency.p99_ms))
-                .collect();
-            format!(
-                "{what} | {clients} | {:.0} | {:.1} | {:.1} | {}",
-                median(cells().map(|cell| cell.rate)),
-                median(cells().map(|cell| cell.latency.p50_ms)),
-                median(cells().map(|cell| cell.latency.p99_ms)),
+    let mut rows = Vec::new();
+    for (what, work) in works {
+        let rates = |kind| of(cells, kind, work).map(|cell| cell.rate);
+        for kind in flags
+            .contenders()
+            .into_iter()
+            .filter(|kind| work.suits(*kind))
+        {
+            let p99_ms = || of(cells, kind, work).map(|cell| cell.latency.p99_ms);
+            let rounds: Vec<String> = p99_ms().map(|millis| format!("{millis:.1}")).collect();
+            rows.push(format!(
+                "{what} | {} | {:.0} | {:.1} | {:.1} | {} | {}",
+                kind.name(),
+                median(rates(kind)),
+                median(of(cells, kind, work).map(|cell| cell.latency.p50_ms)),
+                median(p99_ms()),
                 rounds.join(" "),
-            )
-        });
-    let title = format!(
-        "Scripts and rendered files of {} machines, a connection for each",
-        flags.machines
-    );
+                ratios(
+                    rates(Kind::Muster),
+                    rates(kind).filter(|_| kind != Kind::Muster)
+                ),
+            ));
+        }
+    }
     table(
-        &title,
-        "what | at once | /s | p50 ms | p99 ms | p99 ms, round by round",
+        &format!("Scripts and rendered files, {clients} at a time, a connection for each"),
+        "what | from | /s | p50 ms | p99 ms | p99 ms, round by round | Muster's ratio | rounds",
         rows,
     )
 }
@@ -152,7 +157,8 @@ fn who(work: Work) -> String {
         | Work::Image { clients }
         | Work::Packages { clients }
         | Work::Scripts { clients }
-        | Work::Files { clients } => {
+        | Work::Files { clients }
+        | Work::Installs { clients } => {
             format!("{clients} {}", plural(clients))
         }
     }

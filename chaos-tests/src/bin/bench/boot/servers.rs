@@ -13,7 +13,7 @@ use muster_chaos::lab::cluster::Cluster;
 use muster_chaos::lab::{Host, Lab, run, wait_until};
 use serde_json::Value;
 
-use super::{Flags, Part, http, media};
+use super::{Flags, Part, http, installs, media};
 
 /// Where Muster's boot service is.
 pub const BOOT_PORT: u16 = 8091;
@@ -35,10 +35,13 @@ pub enum Kind {
     TftpdHpa,
     /// dnsmasq
     Dnsmasq,
+    /// One of three nodes of the binary that `--before` names
+    #[value(skip)]
+    Before,
 }
 
 impl Kind {
-    /// All.
+    /// All that are measured unless flags say otherwise.
     pub const ALL: [Self; 4] = [Self::Muster, Self::Nginx, Self::TftpdHpa, Self::Dnsmasq];
 
     /// In tables.
@@ -48,6 +51,7 @@ impl Kind {
             Self::Nginx => "nginx",
             Self::TftpdHpa => "tftpd-hpa",
             Self::Dnsmasq => "dnsmasq",
+            Self::Before => "Muster before",
         }
     }
 }
@@ -77,8 +81,8 @@ pub fn client_address(number: usize) -> Ipv4Addr {
 }
 
 impl Servers {
-    /// Starts the chosen servers, all with the same files.
-    pub fn start(flags: &Flags) -> Result<Self> {
+    /// Starts the chosen servers, all with the same files. Nodes of Muster run this binary, if there is one.
+    pub fn start(flags: &Flags, binary: Option<&Path>) -> Result<Self> {
         let lab = Lab::new()?;
         let octets = flags.mebibytes << 20;
         let large = noise(octets);
@@ -102,7 +106,7 @@ impl Servers {
                 others.push(Other::start(kind, host, &root)?);
             }
         }
-        let cluster = Cluster::found_in(lab, 3)?;
+        let cluster = Cluster::found_by(lab, 3, binary)?;
         let mut servers = Self {
             large,
             small,
@@ -113,6 +117,7 @@ impl Servers {
             cluster,
         };
         servers.provision(flags, &root)?;
+        servers.verify(flags)?;
         Ok(servers)
     }
 
@@ -151,6 +156,9 @@ impl Servers {
         self.scripts = numbers
             .map(|number| format!("/boot.ipxe?mac={}", mac(number)))
             .collect();
+        if flags.parts.contains(&Part::Rendered) {
+            installs::order(&self.cluster, flags.booting)?;
+        }
         self.cluster.wait_settled(TIMEOUT)
     }
 
@@ -180,7 +188,7 @@ impl Servers {
     }
 
     /// Waits until all serve, and checks what they send: whole files, and the machine's own script and file.
-    pub fn verify(&self, flags: &Flags) -> Result<()> {
+    fn verify(&self, flags: &Flags) -> Result<()> {
         let from = client_address(0);
         self.clients
             .inside(|| {
@@ -279,7 +287,7 @@ impl Other {
                     .arg(root);
                 command
             }
-            Kind::Dnsmasq | Kind::Muster => {
+            Kind::Dnsmasq | Kind::Muster | Kind::Before => {
                 let mut command = host.command("dnsmasq");
                 command
                     .args(["--keep-in-foreground", "--conf-file=/dev/null", "--port=0"])
