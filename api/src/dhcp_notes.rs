@@ -37,15 +37,15 @@ pub fn before_install(app: &App, rights: &Rights, machine: Uuid, bootenv: &str) 
 pub fn client_of(subnet: &Subnet, lease: &Lease) -> DhcpClient {
     DhcpClient {
         mac: lease.mac,
-        client_id: lease.client_id.clone(),
+        client_id: lease.client_id.as_deref().cloned(),
         boots: lease.boots,
         link: vec![subnet.cidr.network()],
         requested: None,
         lease_secs: None,
         hostname: None,
-        relay: lease.relay.clone(),
+        relay: lease.relay.as_deref().cloned(),
         traits: Traits {
-            uuid: lease.uuid,
+            uuid: lease.uuid.as_deref().copied(),
             ..Traits::default()
         },
     }

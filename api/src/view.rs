@@ -359,10 +359,10 @@ pub fn stored_lease(record: &Record<Lease>) -> leases::Lease {
     let lease = &record.object;
     let binding = leases::Binding {
         address: lease.address.to_string(),
-        subnet: lease.subnet.clone(),
+        subnet: lease.subnet.to_string(),
         mac: lease.mac.map(|mac| mac.to_string()),
         client_id: lease.client_id.as_ref().map(ToString::to_string),
-        hostname: lease.hostname.clone(),
+        hostname: lease.hostname.as_deref().map(str::to_owned),
         state: lease.state.into(),
         bound_at: lease.bound_at.into(),
         promised_until: lease.promised_until.into(),

@@ -96,7 +96,7 @@ pub fn no_margin() -> Command {
     }))
     .expect("settings");
     Command::Put {
-        object: Object::Settings(settings),
+        object: Object::Settings(Box::new(settings)),
         mode: PutMode::Apply,
     }
 }

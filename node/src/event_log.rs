@@ -124,7 +124,7 @@ fn write(cluster: &Cluster, change: &Change, lease: &Lease) {
         target: "muster::leases",
         revision = change.revision.0,
         address = %lease.address,
-        subnet = lease.subnet,
+        subnet = lease.subnet.as_str(),
         client = %lease.client,
         mac = lease.mac.map(tracing::field::display),
         machine,

@@ -410,7 +410,7 @@ impl Applying {
         if !self.is_limited && (self.last.is_none() && self.others.is_empty() || self.was_read) {
             let usual = match kind {
                 ObjectKind::Settings => {
-                    digests.look_into(&Object::Settings(Settings::with_roles()))
+                    digests.look_into(&Object::Settings(Box::new(Settings::with_roles())))
                 }
                 _ => blank,
             };

@@ -367,10 +367,10 @@ impl Row {
 fn of_lease(lease: &Lease, path: &str) -> Option<Value> {
     match path {
         "address" => Some(lease.address.to_string().into()),
-        "subnet" => Some(lease.subnet.clone().into()),
+        "subnet" => Some(lease.subnet.as_str().into()),
         "state" => Some(lease.state.to_string().into()),
         "mac" => Some(lease.mac.map(|it| it.to_string()).into()),
-        "hostname" => Some(lease.hostname.clone().into()),
+        "hostname" => Some(lease.hostname.as_deref().into()),
         _ => None,
     }
 }

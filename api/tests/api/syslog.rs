@@ -163,10 +163,10 @@ fn an_address_is_a_host_with_or_without_a_port() {
                 address: address.to_owned(),
                 ca: None,
             });
-            let settings = Object::Settings(Settings {
+            let settings = Object::Settings(Box::new(Settings {
                 syslog,
                 ..Settings::default()
-            });
+            }));
             assert_eq!(
                 muster_api::delivery::check(&settings).is_ok(),
                 is_good,

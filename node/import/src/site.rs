@@ -126,7 +126,7 @@ impl Site {
     pub fn finish(self) -> Vec<Object> {
         let mut objects = Vec::new();
         if self.settings != Settings::default() {
-            objects.push(Object::Settings(self.settings));
+            objects.push(Object::Settings(Box::new(self.settings)));
         }
         objects.extend(self.objects);
         for name in self.secure {

@@ -250,7 +250,7 @@ fn subnets(cluster: &Cluster) -> Vec<Subnet> {
     cluster.read(|state| {
         let mut subnets = served(state);
         for lease in state.returned() {
-            let name = &lease.object.subnet;
+            let name = lease.object.subnet.as_str();
             if let Some(subnet) = subnets.iter_mut().find(|it| it.name == *name) {
                 note_returned(subnet, state, &vouched, lease);
             }

@@ -127,10 +127,10 @@ async fn options_are_taken_within_bounds() {
 async fn the_mtu_of_the_site_holds_a_default_block_and_fits_ethernet() {
     let site = Site::new().await;
     for (mtu, is_valid) in [(575, false), (576, true), (1500, true), (1501, false)] {
-        let object = Object::Settings(Settings {
+        let object = Object::Settings(Box::new(Settings {
             tftp_mtu: Some(mtu),
             ..Settings::default()
-        });
+        }));
         let mode = PutMode::Apply;
         let put = muster_storage::Command::Put { object, mode };
         let outcome = site.cluster.propose(site.cluster.own_proposal(put)).await;

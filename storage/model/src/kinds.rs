@@ -361,7 +361,7 @@ macro_rules! kinds {
 // A kind stands after those that it names. Large structs are boxed.
 kinds! {
     Role(Role),
-    Settings(Settings),
+    Settings(Box<Settings>),
     Content(Box<Content>),
     Param(Param),
     Profile(Profile),

@@ -58,6 +58,6 @@ pub use state::State;
 pub use values::{
     Arch, BadLoader, BadLoaders, BadMac, BadMacPattern, BadPool, BadSha256, Bmc, BmcAddress,
     BmcHost, BmcProtocol, BmcSsh, Class, Condition, LOADER_NAME_MAX, Loader, Loaders, LocalBoot,
-    Mac, MacPattern, NextServer, NodeId, Octets, Platform, Pool, Revision, Sha256, TextOctets,
-    Timestamp, UnknownArch,
+    Mac, MacPattern, NextServer, NodeId, Octets, Platform, Pool, Revision, Sha256, SharedName,
+    TextOctets, Timestamp, UnknownArch,
 };

@@ -11,6 +11,7 @@ mod loaders;
 mod mac_pattern;
 mod next_server;
 mod pool;
+mod shared_name;
 
 pub use arch::{Arch, UnknownArch};
 pub use bmc::{Bmc, BmcAddress, BmcHost, BmcProtocol};
@@ -21,3 +22,4 @@ pub use loaders::{BadLoader, BadLoaders, LOADER_NAME_MAX, Loader, Loaders, Local
 pub use mac_pattern::{BadMacPattern, MacPattern};
 pub use next_server::NextServer;
 pub use pool::{BadPool, Pool};
+pub use shared_name::SharedName;

@@ -26,7 +26,7 @@ fn limit(state: &mut State, quota: Option<u64>, most: u64) -> Result<Effect, Rej
         artifacts,
         ..Settings::default()
     };
-    put(state, Object::Settings(settings))
+    put(state, Object::Settings(Box::new(settings)))
 }
 
 fn upload(state: &mut State, path: &str, size: u64) -> Result<Effect, Rejection> {

@@ -113,7 +113,10 @@ fn subnets_may_say_that_they_share_a_link() {
     let annex = Ipv4Addr::new(10, 78, 0, 100);
     world.bind(&client(1), ip(100)).unwrap();
     assert_eq!(world.offer(&client(2)), Some((annex, Grant::Pool)));
-    assert_eq!(world.bind(&client(2), annex).unwrap().subnet, "annex");
+    assert_eq!(
+        world.bind(&client(2), annex).unwrap().subnet.as_str(),
+        "annex"
+    );
     let behind_annex = DhcpClient {
         link: vec![Ipv4Addr::new(10, 78, 0, 1)],
         ..client(1)

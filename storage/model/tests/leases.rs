@@ -49,7 +49,7 @@ fn a_lease_names_its_rule() {
     world.reserve(ip(50), 3).result.unwrap();
     let mut arm = client(2);
     arm.traits.architectures = vec![11];
-    let in_class = LeaseRule::ClassPool("arm".to_owned());
+    let in_class = LeaseRule::ClassPool("arm".into());
     let cases = [
         (client(1), ip(100), LeaseRule::Pool),
         (arm, ip(200), in_class),
@@ -453,11 +453,17 @@ fn subnets_share_a_link() {
         ..on_both(1)
     };
     assert_eq!(world.offer(&swapped), Some((ip(100), Grant::Pool)));
-    assert_eq!(world.bind(&on_both(1), ip(100)).unwrap().subnet, "lab");
+    assert_eq!(
+        world.bind(&on_both(1), ip(100)).unwrap().subnet.as_str(),
+        "lab"
+    );
 
     let (other, rule) = world.offer(&on_both(2)).unwrap();
     assert_eq!(rule, Grant::Pool);
-    assert_eq!(world.bind(&on_both(2), other).unwrap().subnet, "annex");
+    assert_eq!(
+        world.bind(&on_both(2), other).unwrap().subnet.as_str(),
+        "annex"
+    );
     assert_eq!(world.offer(&on_both(2)), Some((other, Grant::Binding)));
     assert!(
         world
@@ -476,7 +482,10 @@ fn subnets_share_a_link() {
 
     world.reserve(free, 2).result.unwrap();
     assert_eq!(world.offer(&on_both(2)), Some((free, Grant::Reservation)));
-    assert_eq!(world.bind(&on_both(2), free).unwrap().subnet, "annex");
+    assert_eq!(
+        world.bind(&on_both(2), free).unwrap().subnet.as_str(),
+        "annex"
+    );
     assert_eq!(world.lease(other).state, LeaseState::Released);
 }
 

@@ -84,7 +84,7 @@ fn the_cluster_goes_on_by_itself_when_the_settings_say_so() {
         ..Settings::default()
     };
     let put = Command::Put {
-        object: Object::Settings(by_hand),
+        object: Object::Settings(Box::new(by_hand)),
         mode: PutMode::Replace,
     };
     site.try_run(put).expect("it is set");

@@ -2,7 +2,7 @@
 
 use std::io::{self, Read, Write};
 
-use sha2::{Digest as _, Sha256 as Hasher};
+use ring::digest::{Context, SHA256};
 
 use super::{END, ROWS, SUMS};
 use crate::engine::Rows;
@@ -22,7 +22,7 @@ pub struct Writer<W: Write> {
 /// A reader that computes the hash of everything that is read.
 pub(super) struct Hashing<R> {
     inner: R,
-    hasher: Hasher,
+    hasher: Context,
     /// The number of bytes read so far.
     pub length: u64,
 }
@@ -31,13 +31,14 @@ impl<R> Hashing<R> {
     pub fn new(inner: R) -> Self {
         Self {
             inner,
-            hasher: Hasher::new(),
+            hasher: Context::new(&SHA256),
             length: 0,
         }
     }
 
     pub fn sum(self) -> Sha256 {
-        Sha256(self.hasher.finalize().into())
+        let sum = self.hasher.finish();
+        Sha256(sum.as_ref().first_chunk().copied().unwrap_or_default())
     }
 }
 

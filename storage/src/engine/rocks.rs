@@ -230,6 +230,8 @@ fn check_contiguous(db: &DB, first: u64) -> io::Result<()> {
 fn entries(db: &DB, start: u64, end: u64) -> rocksdb::DBIterator<'_> {
     let mut read = ReadOptions::default();
     read.set_iterate_upper_bound(entry_key(end).to_vec());
+    // An entry that is already in a file is read at a start, or for a peer that lags. Neither comes back for it.
+    read.fill_cache(false);
     db.iterator_opt(
         IteratorMode::From(&entry_key(start), Direction::Forward),
         read,
@@ -438,6 +440,8 @@ impl Rows for RocksRows {
         self.db.with(|db| {
             let mut read = ReadOptions::default();
             read.set_iterate_upper_bound(vec![NOTE]);
+            // Each row is read once.
+            read.fill_cache(false);
             // The next possible key after `after` is `after` with a zero byte at the end.
             let start = after
                 .map(|after| [after, &[0]].concat())

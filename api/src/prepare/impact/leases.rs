@@ -206,7 +206,7 @@ fn is_for_another(reservation: &Reservation, machine: Option<&Machine>, lease: &
         return false;
     }
     if let Some(id) = &reservation.client_id {
-        return lease.client_id.as_ref() != Some(id);
+        return lease.client_id.as_deref() != Some(id);
     }
     let cards = match machine {
         Some(machine) => machine.macs.as_slice(),

@@ -102,7 +102,7 @@ fn removals_of_receivers(state: &State) -> Vec<Command> {
     });
     let mut settings = state.settings().clone();
     let syslog = settings.syslog.take().map(|_| Command::Put {
-        object: Object::Settings(settings),
+        object: Object::Settings(Box::new(settings)),
         mode: PutMode::Apply,
     });
     webhooks.chain(syslog).collect()

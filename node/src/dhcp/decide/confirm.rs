@@ -25,7 +25,8 @@ impl Case<'_> {
         let found = if self.view.quorum {
             // DNS takes the name of a client, and where it is, from its leases.
             let is_outdated = |lease: &Lease| {
-                let is_renamed = client.hostname.is_some() && client.hostname != lease.hostname;
+                let is_renamed = client.hostname.is_some()
+                    && client.hostname.as_deref() != lease.hostname.as_deref();
                 self.state.serves_dns() && (is_renamed || self.state.has_left(lease))
             };
             let found = self.state.confirmable(self.client, address, self.now);

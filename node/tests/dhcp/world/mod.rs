@@ -247,7 +247,7 @@ impl World {
     pub fn settings(&mut self, change: impl FnOnce(&mut Settings)) {
         let mut settings = self.state.settings().clone();
         change(&mut settings);
-        self.put(Object::Settings(settings));
+        self.put(Object::Settings(Box::new(settings)));
     }
 
     pub fn pass(&mut self, secs: u64) {

@@ -143,10 +143,10 @@ async fn a_certificate_is_reported_before_it_ends_unless_another_follows() {
     };
     put(
         &cluster,
-        Object::Settings(Settings {
+        Object::Settings(Box::new(Settings {
             site_names: site_names.clone(),
             ..Settings::default()
-        }),
+        })),
     )
     .await;
     put(&cluster, certificate("old", 8)).await;

@@ -6,7 +6,7 @@ use std::net::Ipv4Addr;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
-use crate::{Mac, NodeId, Octets, Timestamp};
+use crate::{Mac, NodeId, Octets, SharedName, Timestamp};
 
 /// How a DHCP client is identified (RFC 2131 §4.2). The setting `match` of the subnet decides which of the two it is.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -28,21 +28,23 @@ impl fmt::Display for ClientKey {
 }
 
 /// An address, and the client that has it or had it last.
+///
+/// A node keeps a million of these. So large fields that many leases lack are boxed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Lease {
     /// The address. This is the key.
     pub address: Ipv4Addr,
     /// Name of the subnet.
-    pub subnet: String,
+    pub subnet: SharedName,
     /// The client.
     pub client: ClientKey,
     /// The hardware address that the client last used.
     pub mac: Option<Mac>,
     /// The client identifier that the client last sent.
-    pub client_id: Option<Octets>,
+    pub client_id: Option<Box<Octets>>,
     /// The host name of the client, option 12 or 81.
-    pub hostname: Option<String>,
+    pub hostname: Option<Box<str>>,
     /// The machine that has this MAC, if there is one.
     pub machine: Option<Uuid>,
     /// Whether the client still has the address, and if not, why.
@@ -65,25 +67,33 @@ pub struct Lease {
     /// Whether the client has ever booted from the network with PXE, HTTP boot or iPXE. Then its MAC identifies it.
     pub boots: bool,
     /// Option 82 as it was last received. Renewals by unicast do not have it.
-    pub relay: Option<Octets>,
+    pub relay: Option<Box<Octets>>,
     /// Option 97 as it was last received. Only firmware sends it, operating systems do not.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub uuid: Option<Uuid>,
+    pub uuid: Option<Box<Uuid>>,
     /// The transaction id of the request that it was last written for. Since schema 5.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub xid: Option<u32>,
     /// Since when the client has had its host name, if that is not `bound_at`. Since schema 6.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub named_at: Option<Timestamp>,
+    pub named_at: Option<Box<Timestamp>>,
     /// When the client last came back to this address from another one. Since schema 6.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub came_back_at: Option<Timestamp>,
+    pub came_back_at: Option<Box<Timestamp>>,
 }
+
+// With its record, a lease then fits one of the allocator's blocks of 224 bytes. The next size is 256.
+const _: () = assert!(size_of::<Lease>() <= 184);
 
 impl Lease {
     /// Since when the client has had its host name.
     pub fn named_since(&self) -> Timestamp {
-        self.named_at.unwrap_or(self.bound_at)
+        *self.named_at.as_deref().unwrap_or(&self.bound_at)
+    }
+
+    /// When the client last came to this address.
+    pub fn arrived_at(&self) -> Timestamp {
+        *self.came_back_at.as_deref().unwrap_or(&self.bound_at)
     }
 
     /// Whether it was released before its end, and its address is not free before every member has applied this.
@@ -104,7 +114,7 @@ pub enum LeaseRule {
     /// The address was free in the pools of the subnet.
     Pool,
     /// The address was free in the pools of the class with this name.
-    ClassPool(String),
+    ClassPool(SharedName),
     /// Another DHCP server gave it, and the client has not asked this cluster yet. Since schema 5.
     Imported,
 }

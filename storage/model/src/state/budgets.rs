@@ -196,8 +196,8 @@ fn price(row: &Row) -> Option<(Budget, u64)> {
         },
         Row::Lease(record) => {
             let lease = &record.object;
-            let id = lease.client_id.as_ref();
-            let octets = lease_cost(id, lease.hostname.as_deref(), lease.relay.as_ref());
+            let id = lease.client_id.as_deref();
+            let octets = lease_cost(id, lease.hostname.as_deref(), lease.relay.as_deref());
             (Budget::LongLeases, octets)
         }
         // A machine or a node has at most one of each, of a small size.

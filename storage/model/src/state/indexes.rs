@@ -138,6 +138,33 @@ impl State {
         self.count_bound(old.as_deref(), new.as_deref());
         old
     }
+
+    /// Packs the trees that have an entry for each lease or machine.
+    pub(super) fn pack_large_indexes(&mut self) {
+        pack(&mut self.leases);
+        pack(&mut self.leases_due);
+        pack(&mut self.identified_by_mac);
+        pack(&mut self.machines_by_mac);
+        pack(&mut self.machines_by_uuid);
+        self.objects.values_mut().for_each(pack);
+        self.leases_by_client.pack();
+        self.host_names.pack();
+    }
+}
+
+/// Builds a tree again with full nodes. If entries were added one by one in order, its nodes are only half full.
+pub(super) fn pack<Tree>(tree: &mut Tree)
+where
+    Tree: Default + IntoIterator + FromIterator<Tree::Item>,
+{
+    *tree = std::mem::take(tree).into_iter().collect();
+}
+
+/// A short hash for indexes (FNV-1a). Whoever finds an entry by it has to compare the text.
+pub(super) fn short_hash(bytes: impl Iterator<Item = u8>) -> u32 {
+    bytes.fold(0x811c_9dc5, |hash, byte| {
+        (hash ^ u32::from(byte)).wrapping_mul(0x0100_0193)
+    })
 }
 
 /// Adds items to an index, or takes them out.

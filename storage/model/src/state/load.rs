@@ -48,7 +48,7 @@ impl PartialState {
     }
 
     /// The state, once all rows are added.
-    pub fn finish(self) -> Result<State, Corrupt> {
+    pub fn finish(mut self) -> Result<State, Corrupt> {
         let found = self.0.meta.schema;
         if found > schema::CURRENT {
             return Err(Corrupt::Newer {
@@ -56,6 +56,7 @@ impl PartialState {
                 found,
             });
         }
+        self.0.pack_large_indexes();
         Ok(self.0)
     }
 }

@@ -4,8 +4,8 @@ use std::fmt;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 
+use ring::digest::{Context, SHA256};
 use serde::{Deserialize, Serialize};
-use sha2::{Digest as _, Sha256 as Hasher};
 use uuid::Uuid;
 
 use super::deduplication::Remembered;
@@ -320,12 +320,13 @@ impl Digest {
 
     /// The digest of one row.
     pub(super) fn of_row(key: &[u8], value: &[u8]) -> Self {
-        let full = Hasher::new()
-            .chain_update((key.len() as u64).to_be_bytes())
-            .chain_update(key)
-            .chain_update(value)
-            .finalize();
-        Self(full.first_chunk().copied().unwrap_or_default())
+        // On processors without instructions for SHA-256, `ring` is about twice as fast as `sha2`.
+        let mut hasher = Context::new(&SHA256);
+        hasher.update(&(key.len() as u64).to_be_bytes());
+        hasher.update(key);
+        hasher.update(value);
+        let full = hasher.finish();
+        Self(full.as_ref().first_chunk().copied().unwrap_or_default())
     }
 
     /// The sum of two digests.

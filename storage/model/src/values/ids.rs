@@ -207,6 +207,10 @@ impl Serialize for Octets {
 impl<'de> Deserialize<'de> for Octets {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let text = String::deserialize(deserializer)?;
+        // This is how they are stored.
+        if let Ok(octets) = hex::decode(&text) {
+            return Ok(Self(octets));
+        }
         let digits = text.trim().trim_start_matches("0x");
         let groups: Vec<&str> = digits.split([':', '-', ' ']).collect();
         // Some systems leave out a leading zero: `1:52:54:0:0:0:50`.

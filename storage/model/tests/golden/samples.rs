@@ -154,7 +154,7 @@ fn loaders(of: &[(Platform, &str)]) -> Loaders {
 
 fn objects() -> Vec<Object> {
     vec![
-        Object::Settings(Settings::default()),
+        Object::Settings(Box::default()),
         Object::Param(Param {
             name: "color".into(),
             schema: Some(json!({"type": "string"})),
@@ -530,14 +530,14 @@ pub fn samples() -> Vec<(&'static str, Command)> {
         ),
         (
             "put",
-            put(Object::Settings(Settings {
+            put(Object::Settings(Box::new(Settings {
                 artifacts: ArtifactSettings {
                     quota_bytes: Some(1 << 40),
                     grace_secs: 60,
                     ..ArtifactSettings::default()
                 },
                 ..Settings::default()
-            })),
+            }))),
         ),
         ("expire", Command::Expire),
         ("add_key", Command::AddKey(sealed_key(2))),

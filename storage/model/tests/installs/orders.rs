@@ -31,10 +31,10 @@ fn what_may_be_ordered() {
 fn an_order_takes_as_many_attempts_as_the_settings_say() {
     let mut world = World::new();
     let settings = |install_attempts| {
-        Object::Settings(Settings {
+        Object::Settings(Box::new(Settings {
             install_attempts,
             ..Settings::default()
-        })
+        }))
     };
     world.propose(order_of("deb", None)).unwrap();
     assert_eq!(world.install().attempts, 3);
@@ -205,10 +205,10 @@ fn what_installs_is_served_by_order_only() {
     assert!(matches!(world.target(), BootTarget::Bootenv(_)));
 
     // Nor is it for a machine that nobody owns.
-    world.put(Object::Settings(Settings {
+    world.put(Object::Settings(Box::new(Settings {
         unknown_bootenv: "deb".into(),
         ..Settings::default()
-    }));
+    })));
     let mac = Mac([2, 0, 0, 0, 0, 9]);
     let plan = world.state.boot_plan(&BootClient { mac });
     assert!(matches!(plan.target, BootTarget::Hold { .. }), "{plan:?}");

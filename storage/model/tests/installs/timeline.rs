@@ -274,7 +274,7 @@ fn an_install_is_under_way_until_it_has_ended() {
         boot_stall_secs: 0,
         ..Settings::default()
     };
-    world.put(Object::Settings(off));
+    world.put(Object::Settings(Box::new(off)));
     world.order(3);
     world.boot(A);
     world.pass(1_000_000);

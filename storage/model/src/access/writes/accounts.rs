@@ -37,7 +37,8 @@ impl Check<'_> {
                 it.owner
             ),
             Object::Settings(_) => {
-                let fields = Object::Settings(self.state.settings().clone()).changed_fields(object);
+                let fields = Object::Settings(Box::new(self.state.settings().clone()))
+                    .changed_fields(object);
                 let mut tops = fields.iter().filter_map(|it| it.split('.').next());
                 match tops.find(|it| ADMIN_SETTINGS.contains(it)) {
                     Some(field) => format!("{field}: you may not change this setting"),

@@ -8,8 +8,7 @@ use crate::access::texts::{computed_names, rendered, template_names};
 use crate::access::{Rights, Scope, Target, Verb};
 use crate::command::PutMode;
 use crate::{
-    Agents, Content, Mac, Machine, Object, ObjectKind, Reference, Reservation, Settings, State,
-    Task,
+    Agents, Content, Mac, Machine, Object, ObjectKind, Reference, Reservation, State, Task,
 };
 
 impl Rights {
@@ -136,7 +135,7 @@ impl Check<'_> {
             None => Ok(()),
             // The built-in settings take their place.
             Some(Object::Settings(_)) => {
-                self.account(Verb::Delete, &Object::Settings(Settings::default()))
+                self.account(Verb::Delete, &Object::Settings(Box::default()))
             }
             Some(object) => self
                 .account(Verb::Delete, object)

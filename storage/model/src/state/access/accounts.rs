@@ -43,7 +43,7 @@ impl State {
                 let sent = Settings {
                     dhcp: SiteDhcp::default(),
                     dns_forwarders: Vec::new(),
-                    ..settings.clone()
+                    ..Settings::clone(settings)
                 };
                 if known.default_roles.is_some() && schema::needs(&sent) < SCHEMA {
                     (settings.site_names, settings.balancers) = (known.site_names, known.balancers);
@@ -125,7 +125,7 @@ impl State {
             password_min_length: Some(1),
             ..self.settings().clone()
         };
-        self.write_object(context, Object::Settings(settings));
+        self.write_object(context, Object::Settings(Box::new(settings)));
     }
 
     /// Refuses a proposal whose user or token was taken back while it was on its way, or that cannot be recorded.

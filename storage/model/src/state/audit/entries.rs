@@ -348,10 +348,10 @@ impl State {
     pub fn tenure(&self, lease: &Lease) -> LeasePeriod {
         LeasePeriod {
             address: lease.address,
-            subnet: lease.subnet.clone(),
+            subnet: lease.subnet.to_string(),
             client: lease.client.clone(),
             mac: lease.mac,
-            hostname: lease.hostname.clone(),
+            hostname: lease.hostname.as_deref().map(str::to_owned),
             machine: lease
                 .mac
                 .and_then(|mac| self.machines_by_mac.get(&mac))

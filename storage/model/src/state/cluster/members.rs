@@ -47,11 +47,11 @@ impl State {
             self.store_built_in_roles(context);
         }
         for object in [
-            Object::Settings(if self.has_roles() {
+            Object::Settings(Box::new(if self.has_roles() {
                 Settings::with_roles()
             } else {
                 Settings::default()
-            }),
+            })),
             Object::User(User {
                 name: ADMIN.into(),
                 roles: self.has_roles().then(|| vec![ADMIN.to_owned()]),

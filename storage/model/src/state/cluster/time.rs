@@ -130,8 +130,8 @@ fn times(row: &mut Row) -> Vec<&mut Timestamp> {
                 expires_at,
                 held_until,
             ];
-            times.extend(named_at.as_mut());
-            times.extend(came_back_at.as_mut());
+            times.extend(named_at.as_deref_mut());
+            times.extend(came_back_at.as_deref_mut());
             times
         }
         Row::Token(token) => {

@@ -62,13 +62,14 @@ impl State {
         };
         let mut lease = Lease {
             address,
-            subnet: subnet.name.clone(),
+            subnet: subnet.name.as_str().into(),
             client: key.clone(),
             mac,
-            client_id: client.client_id.clone(),
+            client_id: client.client_id.clone().map(Box::new),
             hostname: client
                 .hostname
-                .clone()
+                .as_deref()
+                .map(Box::from)
                 .or_else(|| own.and_then(|lease| lease.hostname.clone())),
             machine: mac
                 .and_then(|mac| self.machine_with_mac(mac))
@@ -99,18 +100,21 @@ impl State {
             relay: client
                 .relay
                 .clone()
+                .map(Box::new)
                 .or_else(|| running.and_then(|lease| lease.relay.clone())),
             uuid: client
                 .traits
                 .uuid
-                .or_else(|| own.and_then(|lease| lease.uuid)),
+                .map(Box::new)
+                .or_else(|| own.and_then(|lease| lease.uuid.clone())),
             xid: bind.sent.map(|it| it.xid),
             named_at: None,
             came_back_at: None,
         };
         if self.schema() >= 6 {
-            lease.named_at = self.named_at(&lease, running, at);
-            lease.came_back_at = running.and_then(|it| self.came_back_at(it, client, at));
+            lease.named_at = self.named_at(&lease, running, at).map(Box::new);
+            let came_back_at = running.and_then(|running| self.came_back_at(running, client, at));
+            lease.came_back_at = came_back_at.map(Box::new);
         }
         // A client has only one address in a network. Its other leases there are released.
         let on_link = |name: &str| {
@@ -143,7 +147,7 @@ impl State {
     fn pool_rule(&self, client: &Classified<'_>, subnet: &Subnet) -> LeaseRule {
         let class = self.pool_class(client, subnet);
         match class.and_then(|place| subnet.classes.get(place)) {
-            Some(class) => LeaseRule::ClassPool(class.name.clone()),
+            Some(class) => LeaseRule::ClassPool(class.name.as_str().into()),
             None => LeaseRule::Pool,
         }
     }
@@ -249,10 +253,10 @@ impl State {
         let quarantine = at.plus_secs(u64::from(self.settings().decline_secs));
         let lease = Lease {
             address,
-            subnet: subnet.name.clone(),
+            subnet: subnet.name.as_str().into(),
             client: key,
             mac: client.mac,
-            client_id: client.client_id.clone(),
+            client_id: client.client_id.clone().map(Box::new),
             hostname: own.and_then(|lease| lease.hostname.clone()),
             machine: own.and_then(|lease| lease.machine),
             state: LeaseState::Declined,
@@ -265,7 +269,7 @@ impl State {
             rule: self.pool_rule(&Classified::from(client), subnet),
             boots: own.is_some_and(|lease| lease.boots),
             relay: None,
-            uuid: own.and_then(|lease| lease.uuid),
+            uuid: own.and_then(|lease| lease.uuid.clone()),
             xid: None,
             named_at: None,
             came_back_at: None,

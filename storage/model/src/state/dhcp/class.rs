@@ -233,14 +233,14 @@ impl State {
     ) -> Option<&'a [u8]> {
         let sent = client.relay.as_ref();
         // A renewal by unicast does not pass the relay, so it has no such option. Then the last lease has it.
-        let relay = sent.or_else(|| self.last_lease(client, subnet)?.relay.as_ref())?;
+        let relay = sent.or_else(|| self.last_lease(client, subnet)?.relay.as_deref())?;
         sub_option(relay, code)
     }
 
     /// The UUID of the client's firmware. Operating systems do not send it, so it can come from the last lease.
     pub(in crate::state) fn uuid_of(&self, client: &DhcpClient, subnet: &Subnet) -> Option<Uuid> {
         let sent = client.traits.uuid;
-        sent.or_else(|| self.last_lease(client, subnet)?.uuid)
+        sent.or_else(|| self.last_lease(client, subnet)?.uuid.as_deref().copied())
     }
 
     /// The last lease of the client in `subnet`.

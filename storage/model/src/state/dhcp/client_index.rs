@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
 
-use crate::state::indexes::update;
+use crate::state::indexes::{pack, update};
 use crate::{ClientKey, Mac, Octets};
 
 /// There can be a million entries, and one with a MAC needs less than a third of the memory of one with any key.
@@ -20,6 +20,11 @@ impl ClientIndex {
             ClientKey::Mac(mac) => update(&mut self.by_mac, [(*mac, address)], comes),
             ClientKey::Id(id) => update(&mut self.by_id, [(id.clone(), address)], comes),
         }
+    }
+
+    pub fn pack(&mut self) {
+        pack(&mut self.by_mac);
+        pack(&mut self.by_id);
     }
 
     /// The addresses of a client, in order.

@@ -152,11 +152,11 @@ impl State {
         let hostname = String::from_iter(hostname.filter(|it| !it.is_control()).take(OPTION_MAX));
         let lease = Lease {
             address: old.address,
-            subnet: candidate.subnet.name.clone(),
+            subnet: candidate.subnet.name.as_str().into(),
             client: candidate.key.clone(),
             mac: old.mac,
-            client_id: candidate.client.client_id.clone(),
-            hostname: Some(hostname).filter(|it| !it.is_empty()),
+            client_id: candidate.client.client_id.clone().map(Box::new),
+            hostname: (!hostname.is_empty()).then(|| hostname.into()),
             machine: old
                 .mac
                 .and_then(|mac| self.machine_with_mac(mac))

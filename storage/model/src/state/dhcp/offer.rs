@@ -486,18 +486,19 @@ impl State {
         let machine = lease.mac.and_then(|mac| self.machine_with_mac(mac));
         reservation.macs().any(|mac| Some(mac) == lease.mac)
             || machine.is_some_and(|it| Some(it.uuid) == reservation.machine)
-            || reservation.client_id.is_some() && reservation.client_id == lease.client_id
+            || reservation.client_id.is_some()
+                && reservation.client_id.as_ref() == lease.client_id.as_deref()
     }
 
     /// Whether a lease is that of this client's network card, perhaps under another identity.
     fn is_same_card(&self, lease: &Lease, client: &DhcpClient) -> bool {
-        let card = self.card_of(lease.mac, lease.client_id.as_ref());
+        let card = self.card_of(lease.mac, lease.client_id.as_deref());
         let one_has_no_mac = lease.mac.is_none() || client.mac.is_none();
         card.is_some() && card == self.card_of(client.mac, client.client_id.as_ref())
             || self.schema() >= 5
                 && one_has_no_mac
                 && lease.client_id.is_some()
-                && lease.client_id == client.client_id
+                && lease.client_id.as_deref() == client.client_id.as_ref()
     }
 
     /// Checks whether the client can get a lease of exactly this address. Returns what is needed to write the lease.
@@ -573,7 +574,7 @@ impl State {
             && lease.rule != LeaseRule::Imported
             // These fields of the lease cannot change without a write.
             && lease.boots >= client.boots
-            && (client.traits.uuid.is_none() || client.traits.uuid == lease.uuid);
+            && (client.traits.uuid.is_none() || client.traits.uuid.as_ref() == lease.uuid.as_deref());
         let promise = self.promise(client, subnet);
         let committed = lease.expires_at.secs_since(now);
         (holds && committed >= u64::from(promise)).then_some((lease, promise))

@@ -49,7 +49,8 @@ impl State {
         let lease = self.leases.get(&reservation.address)?;
         // A reservation that names only the port or only the switch fits several ports.
         let port = client.relay.as_ref().and_then(port_in);
-        let is_same_port = port.is_some() && port == lease.object.relay.as_ref().and_then(port_in);
+        let is_same_port =
+            port.is_some() && port == lease.object.relay.as_deref().and_then(port_in);
         Some(TakenPort {
             subnet,
             lease,

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
 
-use crate::state::indexes::update;
+use crate::state::indexes::{pack, short_hash, update};
 use crate::{Lease, LeaseState, Object, ObjectKind, is_host_name};
 
 #[derive(Clone, Debug, Default)]
@@ -34,6 +34,11 @@ impl HostNames {
             update(&mut self.leases, before, false);
             update(&mut self.leases, after, true);
         }
+    }
+
+    pub fn pack(&mut self) {
+        pack(&mut self.objects);
+        pack(&mut self.leases);
     }
 
     /// The objects that have this name, or a name that begins with this one part.
@@ -96,7 +101,5 @@ fn reversed(name: &str) -> String {
 }
 
 fn hash(label: &str) -> u32 {
-    label.bytes().fold(0, |hash: u32, byte| {
-        (hash ^ u32::from(byte.to_ascii_lowercase())).wrapping_mul(0x0100_0193)
-    })
+    short_hash(label.bytes().map(|byte| byte.to_ascii_lowercase()))
 }

@@ -17,8 +17,7 @@ impl State {
             return false;
         };
         self.related_leases(lease).any(|other| {
-            let arrived_at = other.came_back_at.unwrap_or(other.bound_at);
-            arrived_at > record.updated_at
+            other.arrived_at() > record.updated_at
                 && other.state != LeaseState::Declined
                 && !self.are_of_two_hosts(lease, other)
                 && self.can_follow(lease, other)
@@ -106,7 +105,7 @@ impl State {
     ) -> Option<Timestamp> {
         match client.requested.is_some() && self.has_left(running) {
             true => Some(now),
-            false => running.came_back_at,
+            false => running.came_back_at.as_deref().copied(),
         }
     }
 }

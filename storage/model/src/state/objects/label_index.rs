@@ -6,7 +6,7 @@ use std::sync::Arc;
 use uuid::Uuid;
 
 use crate::state::State;
-use crate::state::indexes::update;
+use crate::state::indexes::{short_hash, update};
 use crate::{Machine, Object, ObjectKind, Record};
 
 /// Each machine by a hash of each of its labels. The texts themselves would take several times the memory.
@@ -21,12 +21,8 @@ impl LabelIndex {
     }
 }
 
-/// FNV-1a.
 fn hash(name: &str, value: &str) -> u32 {
-    let bytes = name.bytes().chain([b'=']).chain(value.bytes());
-    bytes.fold(0x811c_9dc5, |hash, byte| {
-        (hash ^ u32::from(byte)).wrapping_mul(0x0100_0193)
-    })
+    short_hash(name.bytes().chain([b'=']).chain(value.bytes()))
 }
 
 impl State {
