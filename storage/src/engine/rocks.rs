@@ -8,10 +8,7 @@ use std::fs::{self, File};
 use std::io;
 use std::ops::{Range, RangeInclusive};
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::mpsc::{SyncSender, sync_channel};
-use std::time::Duration;
 
 use parking_lot::{RwLock, RwLockWriteGuard};
 use rocksdb::checkpoint::Checkpoint;
@@ -32,9 +29,6 @@ const NOTE: u8 = 0xff;
 const FIRST: &str = "first";
 /// The form of a stored entry: this byte, the CRC-32 of the rest (big endian), the rest.
 const FRAME: u8 = 1;
-/// While writes follow each other, rows are handed to the kernel this often, not with each write. If the process is
-/// killed in between, it loses no more than in a power cut, and the log has all of it.
-const FLUSH_EVERY: Duration = Duration::from_millis(20);
 /// The format of RocksDB's table files, as 0.5.0 writes it. The default rises with RocksDB's version, and the previous
 /// release must still open these files after a downgrade, and in the snapshots that it is sent.
 const TABLE_FORMAT: i32 = 7;
@@ -331,41 +325,16 @@ impl Log for RocksLog {
 /// [`Rows`] on RocksDB.
 pub struct RocksRows {
     path: PathBuf,
-    db: Arc<Closable>,
-    /// Tells the thread that flushes that there is a new write. A copy for reading has none.
-    written: Option<SyncSender<()>>,
-}
-
-impl Drop for RocksRows {
-    /// The thread that flushes may live a moment longer, and must not keep the files locked.
-    fn drop(&mut self) {
-        self.db.close();
-    }
-}
-
-/// Starts the thread that hands written rows to the kernel. It ends when the result is dropped.
-fn start_flushing(db: Arc<Closable>) -> io::Result<SyncSender<()>> {
-    let (written, writes) = sync_channel(1);
-    let thread = std::thread::Builder::new().name("muster-rows".into());
-    thread.spawn(move || {
-        while writes.recv().is_ok() {
-            // RocksDB remembers an error, and the next write fails with it.
-            let _ = db.with(|db| db.flush_wal(false).map_err(failed));
-            std::thread::sleep(FLUSH_EVERY);
-        }
-    })?;
-    Ok(written)
+    db: Closable,
 }
 
 impl RocksRows {
     /// Opens or creates the rows in `path`, and finishes a replacement that was interrupted by a crash. This succeeds
     /// even if the rows are damaged. All calls then return the error, until the rows are replaced or set aside.
     pub fn open(path: &Path) -> io::Result<Self> {
-        let db = Arc::new(Closable::new(Err(closed())));
         let rows = Self {
             path: path.to_owned(),
-            written: Some(start_flushing(Arc::clone(&db))?),
-            db,
+            db: Closable::new(Err(closed())),
         };
         rows.finish_replacement()?;
         *rows.db.lock() = match Self::open_db(path) {
@@ -379,7 +348,6 @@ impl RocksRows {
         let mut options = options();
         // A power cut can remove the last writes. The node repeats them from its log.
         options.set_wal_recovery_mode(DBRecoveryMode::PointInTime);
-        options.set_manual_wal_flush(true);
         // Rows are written all the time, but read only when a node starts or makes a copy. So
         // the rows in memory do not have to be sorted.
         options.set_memtable_factory(MemtableFactory::Vector);
@@ -428,12 +396,7 @@ impl Rows for RocksRows {
         for (name, value) in notes {
             batch.put(note_key(name), value);
         }
-        self.db.with(|db| db.write(batch).map_err(failed))?;
-        if let Some(written) = &self.written {
-            // If the channel is full, a flush is still to come.
-            let _ = written.try_send(());
-        }
-        Ok(())
+        self.db.with(|db| db.write(batch).map_err(failed))
     }
 
     fn page(&self, after: Option<&[u8]>, count: usize) -> io::Result<Vec<Pair>> {
@@ -476,8 +439,7 @@ impl Rows for RocksRows {
         let db = DB::open_for_read_only(&Options::default(), dir, false).map_err(failed)?;
         Ok(Box::new(Self {
             path: dir.to_owned(),
-            db: Arc::new(Closable::new(Ok(db))),
-            written: None,
+            db: Closable::new(Ok(db)),
         }))
     }
 

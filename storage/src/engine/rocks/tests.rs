@@ -118,8 +118,7 @@ fn a_replacement_that_is_interrupted_at_any_step_leaves_old_rows_or_new_ones() {
         {
             let rows = RocksRows {
                 path: path.clone(),
-                db: Arc::new(Closable::new(RocksRows::open_db(&path))),
-                written: None,
+                db: Closable::new(RocksRows::open_db(&path)),
             };
             rows.write(&[put(&[1], b"new")], &[]).unwrap();
             rows.checkpoint(&dir.join("copy")).unwrap();
@@ -170,12 +169,8 @@ fn the_last_rows_reach_their_files_without_another_write() {
         rows.write(&[put(key, b"1")], &[]).unwrap();
     }
     // A second reader sees what a killed process would leave.
-    let in_files = || rows.open_checkpoint(dir.path()).unwrap().page(None, 10);
-    let deadline = std::time::Instant::now() + Duration::from_secs(60);
-    while in_files().unwrap().len() < 3 {
-        assert!(std::time::Instant::now() < deadline);
-        std::thread::sleep(FLUSH_EVERY);
-    }
+    let in_files = rows.open_checkpoint(dir.path()).unwrap().page(None, 10);
+    assert_eq!(in_files.unwrap().len(), 3);
 }
 
 /// Released versions read no later format. It stands in the footer of a table, before the magic number.
