@@ -16,6 +16,12 @@ use crate::tls::Sealer;
 /// Where a recovery prepares what is to be put in place.
 pub const RECOVERED: &str = "recovered";
 
+/// Where a restore prepares the node, until all of it is checked and written.
+pub const RESTORING: &str = "restoring";
+
+/// The file with the [`Identity`].
+pub const IDENTITY_FILE: &str = "node.json";
+
 /// Who this node is. Written last when a directory is set up.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -81,7 +87,8 @@ impl Files {
                 "the recovery of this node was interrupted; run `muster node recover` again".into(),
             ));
         }
-        let Some(text) = self.read("node.json")? else {
+        let Some(text) = self.read(IDENTITY_FILE)? else {
+            self.check_no_restore()?;
             if self.dir.join("log").exists() {
                 return Err(Error::IdentityMissing(self.dir.clone()));
             }
@@ -89,14 +96,25 @@ impl Files {
         };
         serde_json::from_slice(&text)
             .map(Some)
-            .map_err(|error| self.bad("node.json", error))
+            .map_err(|error| self.bad(IDENTITY_FILE, error))
+    }
+
+    /// Fails if a restore has begun here, and has not ended.
+    pub fn check_no_restore(&self) -> Result<(), Error> {
+        if !self.dir.join(RESTORING).exists() {
+            return Ok(());
+        }
+        Err(Error::Refused(format!(
+            "a restore runs in {}, or was interrupted; if none runs, empty the directory and restore again",
+            self.dir.display()
+        )))
     }
 
     /// Writes who this node is.
     pub fn set_identity(&self, identity: &Identity) -> Result<(), Error> {
         let text =
-            serde_json::to_vec_pretty(identity).map_err(|error| self.bad("node.json", error))?;
-        self.write("node.json", &text, 0o644)
+            serde_json::to_vec_pretty(identity).map_err(|error| self.bad(IDENTITY_FILE, error))?;
+        self.write(IDENTITY_FILE, &text, 0o644)
     }
 
     /// Removes what an interrupted founding left behind.

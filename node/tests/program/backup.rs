@@ -96,6 +96,12 @@ fn a_cluster_is_backed_up_restored_and_recovered() {
     let restore = ["restore", &file_text, "--passphrase-file", &pass_text];
     let not_empty = refused(&old, &restore, 1);
     assert!(not_empty.contains("not empty"), "{not_empty}");
+    fs::create_dir_all(new.join("restoring")).unwrap();
+    assert!(refused(&new, &restore, 1).contains("was interrupted"));
+    assert!(!serve(&new).arg("--found").status().unwrap().success());
+    let log = fs::read_to_string(new.with_extension("log")).unwrap();
+    assert!(log.contains("was interrupted"), "{log}");
+    fs::remove_dir_all(&new).unwrap();
     fs::create_dir_all(new.join("lost+found")).unwrap();
     let restored = done(&new, &restore);
     fs::remove_dir(new.join("lost+found")).unwrap();

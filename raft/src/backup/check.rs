@@ -109,12 +109,9 @@ impl SectionReader<'_> {
             self.journal_missing.remove(name);
             self.contents.blob(name, bytes)?;
         } else if name == backup::KEYS {
-            bytes
-                .read_to_end(&mut self.keys)
-                .map_err(backup::Error::Disk)?;
+            self.keys = backup::whole(bytes).map_err(backup::Error::Disk)?;
         } else if name == backup::ARTIFACTS {
-            let mut text = Vec::new();
-            bytes.read_to_end(&mut text).map_err(backup::Error::Disk)?;
+            let text = backup::whole(bytes).map_err(backup::Error::Disk)?;
             match serde_json::from_slice(&text) {
                 Ok(artifacts) => self.artifacts = artifacts,
                 Err(error) => self.note_damage(name.to_owned(), &error),

@@ -15,12 +15,10 @@ use muster_storage::{Command, State};
 use super::check::Contents;
 use super::{Backup, seal};
 use crate::Error;
+use crate::identity::{Files, IDENTITY_FILE, RESTORING};
 use crate::refound::{NewMember, Refounded, refound};
 use crate::store::OpenStores;
 use crate::tls::Sealer;
-
-/// The directory, inside the data directory, into which a backup is unpacked until all of it is checked.
-const UNPACKED: &str = "restoring";
 
 /// What was made of a backup.
 #[derive(Clone, Debug)]
@@ -36,7 +34,7 @@ pub struct Restored {
 }
 
 /// Prepares the empty directory `dir`, so that the node that is started on it is a new cluster with
-/// the state of the backup. If the file is damaged or the passphrase is wrong, `dir` stays as it was. `changes` gets the
+/// the state of the backup. If that fails, `dir` stays as it was. `changes` gets the
 /// state of the backup, and returns the commands with which the new cluster begins.
 pub fn restore(
     file: &Path,
@@ -47,10 +45,11 @@ pub fn restore(
 ) -> Result<Restored, Error> {
     let is_new = !dir.exists();
     fs::create_dir_all(dir).map_err(Error::io(format!("cannot create {}", dir.display())))?;
+    Files::at(dir).check_no_restore()?;
     check_empty(dir)?;
-    let unpacked = dir.join(UNPACKED);
+    let unpacked = dir.join(RESTORING);
     fs::create_dir(&unpacked).map_err(writing(dir))?;
-    let (backup, state, keyring) = unpack(file, &unpacked, passphrase).inspect_err(|_| {
+    let restored = prepare(file, &unpacked, passphrase, node_name, changes).inspect_err(|_| {
         // The first error says more than one of this.
         let _ = fs::remove_dir_all(&unpacked);
         if is_new {
@@ -58,6 +57,18 @@ pub fn restore(
         }
     })?;
     move_up(&unpacked, dir).map_err(writing(dir))?;
+    Ok(restored)
+}
+
+/// Makes the empty directory `dir` that of the new cluster's node.
+fn prepare(
+    file: &Path,
+    dir: &Path,
+    passphrase: &str,
+    node_name: &str,
+    changes: impl FnOnce(&State) -> Vec<Command>,
+) -> Result<Restored, Error> {
+    let (backup, state, keyring) = unpack(file, dir, passphrase)?;
     let changes = changes(&state);
     let member = NewMember::named(node_name);
     let refounded = refound(dir, state, backup.header.applied, &keyring, member, changes)?;
@@ -127,11 +138,16 @@ fn unpack(file: &Path, dir: &Path, passphrase: &str) -> Result<(Backup, State, S
     Ok((backup, state, keyring))
 }
 
-/// Moves all that is in `inner` into its parent `dir`, and removes `inner`.
+/// Moves all that is in `inner` into its parent `dir`, and removes `inner`. The identity comes last, because it makes
+/// `dir` that of a node.
 fn move_up(inner: &Path, dir: &Path) -> io::Result<()> {
     for entry in fs::read_dir(inner)?.collect::<io::Result<Vec<_>>>()? {
-        fs::rename(entry.path(), dir.join(entry.file_name()))?;
+        if entry.file_name() != IDENTITY_FILE {
+            fs::rename(entry.path(), dir.join(entry.file_name()))?;
+        }
     }
+    File::open(dir)?.sync_all()?;
+    fs::rename(inner.join(IDENTITY_FILE), dir.join(IDENTITY_FILE))?;
     fs::remove_dir(inner)?;
     File::open(dir)?.sync_all()
 }
@@ -149,10 +165,6 @@ fn check_empty(dir: &Path) -> Result<(), Error> {
     };
     match first {
         None => Ok(()),
-        Some(_) if dir.join(UNPACKED).exists() => Err(Error::Refused(format!(
-            "another restore runs in {}, or was interrupted; if none runs, remove its folder `{UNPACKED}`",
-            dir.display()
-        ))),
         Some(_) => Err(Error::Refused(format!(
             "{} is not empty; restore the backup into an empty directory",
             dir.display()

@@ -24,7 +24,7 @@ use uuid::Uuid;
 use muster_model::state::Digest;
 use muster_model::{Revision, Sha256, Timestamp};
 
-pub use read::{read, rows};
+pub use read::{read, rows, whole};
 pub use write::Writer;
 
 /// The format that this version writes and reads.

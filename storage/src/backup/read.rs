@@ -100,7 +100,7 @@ fn check(found: &str, sums: &str, found_end: &str, end: &str) -> Result<(), Erro
 }
 
 /// Reads a whole section.
-fn whole(contents: &mut impl Read) -> io::Result<Vec<u8>> {
+pub fn whole(contents: impl Read) -> io::Result<Vec<u8>> {
     let mut bytes = Vec::new();
     contents.take(SECTION_MAX).read_to_end(&mut bytes)?;
     Ok(bytes)
@@ -124,8 +124,7 @@ fn parse_header(bytes: &[u8]) -> Result<Header, Error> {
 
 /// Reads the rows in the section `name`, as keys and values.
 pub fn rows(name: &str, contents: &mut dyn Read) -> Result<Vec<Pair>, Error> {
-    let mut contents = contents;
-    let bytes = whole(&mut contents).map_err(|error| damaged(name, error))?;
+    let bytes = whole(contents).map_err(|error| damaged(name, error))?;
     let mut rest = bytes.as_slice();
     let mut rows = Vec::new();
     while !rest.is_empty() {
