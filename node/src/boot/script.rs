@@ -278,20 +278,22 @@ fn named(heading: &Heading) -> &str {
 /// Text that iPXE shows unchanged: one line of printable ASCII without characters that mean
 /// something to iPXE.
 fn plain(text: &str) -> String {
-    let words = text.split_whitespace().map(|word| match word {
-        "||" | "&&" | ";" => "/".to_owned(),
-        word => {
-            let word = word.strip_prefix('#').unwrap_or(word);
-            word.chars()
-                .map(|c| match c {
-                    '$' | '\\' => '/',
-                    ' '..='~' => c,
-                    _ => '?',
-                })
-                .collect()
+    let mut line = String::with_capacity(text.len());
+    for (position, word) in text.split_whitespace().enumerate() {
+        let word = match word {
+            "||" | "&&" | ";" => "/",
+            word => word.strip_prefix('#').unwrap_or(word),
+        };
+        if position > 0 {
+            line.push(' ');
         }
-    });
-    words.collect::<Vec<String>>().join(" ")
+        line.extend(word.chars().map(|character| match character {
+            '$' | '\\' => '/',
+            ' '..='~' => character,
+            _ => '?',
+        }));
+    }
+    line
 }
 
 #[cfg(test)]

@@ -22,7 +22,6 @@ use muster_raft::Cluster;
 use muster_render::{addressee, template};
 use muster_storage::State;
 use muster_storage::model::{LeaseState, Mac, Sha256, SubnetMode};
-use sha2::Digest as _;
 use tokio::time::timeout;
 use uuid::Uuid;
 
@@ -73,7 +72,7 @@ pub struct Content {
 impl Content {
     /// A text that was made for one request.
     pub fn of_text(text: String) -> Self {
-        let etag = hex::encode(sha2::Sha256::digest(&text));
+        let etag = Sha256::of(text.as_bytes()).to_string();
         let text = Bytes::from(text);
         Self {
             length: text.len() as u64,

@@ -8,7 +8,6 @@ use std::net::{IpAddr, Ipv4Addr};
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use sha2::Digest as _;
 
 use crate::access::Labels;
 use crate::event::Subject;
@@ -238,7 +237,7 @@ impl JournalEntry {
 
 /// The digest of an entry in its stored form.
 pub fn digest(stored: &[u8]) -> Sha256 {
-    Sha256(sha2::Sha256::digest(stored).into())
+    Sha256::of(stored)
 }
 
 /// An entry in the tail. It stays in its stored form, which takes less memory and is what the digest covers.

@@ -121,6 +121,39 @@ fn an_expired_address_waits_for_the_margin() {
     assert_eq!(world.bind(&client(1), ip(100)), taken(ip(100)));
 }
 
+/// A start builds the indexes of leases in another way than writes do.
+#[test]
+fn a_loaded_state_finds_leases_as_the_running_one_does() {
+    let mut world = World::new(5);
+    let identified = DhcpClient {
+        client_id: Some(Octets(b"system".to_vec())),
+        ..client(4)
+    };
+    let clients = [client(1), client(2), client(3), identified];
+    let mut keys = Vec::new();
+    for (client, number) in clients.iter().zip(100..) {
+        keys.push(world.bind(client, ip(number)).unwrap().client);
+    }
+    world.release(&client(1), ip(100)).result.unwrap();
+    world.decline(&client(2), ip(101)).result.unwrap();
+    let rows = world.state.rows().unwrap().into_iter().rev();
+    let loaded = State::load(rows.map(|row| (row.key, row.value.unwrap()))).unwrap();
+
+    for state in [&world.state, &loaded] {
+        for (key, number) in keys.iter().zip(100..) {
+            let addresses = state.leases_of(key).map(|record| record.object.address);
+            assert_eq!(Vec::from_iter(addresses), [ip(number)]);
+        }
+        let returned = state.returned().map(|record| record.object.address);
+        assert_eq!(Vec::from_iter(returned), [ip(100)]);
+        assert!(!state.has_expired(START));
+        assert!(state.has_expired(START.plus_secs(100 * COMMITTED)));
+    }
+    world.state = loaded;
+    assert_eq!(world.bind(&client(5), ip(102)), taken(ip(102)));
+    world.bind(&client(5), ip(104)).unwrap();
+}
+
 /// Bound leases are counted as they come and go, and again when rows are loaded.
 #[test]
 fn bound_leases_are_counted_by_subnet() {

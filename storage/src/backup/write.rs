@@ -37,8 +37,7 @@ impl<R> Hashing<R> {
     }
 
     pub fn sum(self) -> Sha256 {
-        let sum = self.hasher.finish();
-        Sha256(sum.as_ref().first_chunk().copied().unwrap_or_default())
+        self.hasher.finish().into()
     }
 }
 

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use muster_input::params::netplan;
 use muster_raft::{Keyring, Purpose};
 use muster_storage::State;
-use muster_storage::model::{Bootenv, HIDDEN, Machine, Medium, Sealed};
+use muster_storage::model::{Bootenv, HIDDEN, Machine, Medium, Sealed, Sha256};
 use muster_storage::state::{Kept, ParamValue};
 use serde_json::{Map, Value, json};
 
@@ -181,7 +181,7 @@ impl RenderContext<'_> {
         }
         if let Some(cluster) = state.cluster() {
             variables.insert("ca".to_owned(), cluster.ca_pem.as_str().into());
-            let digest = muster_storage::journal::digest(cluster.ca_pem.as_bytes());
+            let digest = Sha256::of(cluster.ca_pem.as_bytes());
             variables.insert("ca_sha256".to_owned(), digest.to_string().into());
         }
         if let Some(ipv6) = self.ipv6_value(state) {

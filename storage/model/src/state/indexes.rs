@@ -1,11 +1,14 @@
 //! Keeps the indexes of objects and leases in step with their tables.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 
 use super::State;
+use super::dhcp::client_index::ClientIndex;
 use crate::{
-    ClientKey, Expected, Lease, LeaseState, Listed as _, Mark, Object, ObjectKind, Record,
+    ClientKey, Expected, Lease, LeaseState, Listed as _, Mac, Mark, Object, ObjectKind, Record,
+    Revision, Timestamp,
 };
 
 impl State {
@@ -106,29 +109,10 @@ impl State {
                 }
             }
         }
-        if let Some(record) = &old {
-            self.leases_due.remove(&(record.object.held_until, address));
-            self.leases_released.remove(&(record.revision, address));
-        }
-        if let Some(record) = &new {
-            let lease = &record.object;
-            if !lease.free {
-                self.leases_due.insert((lease.held_until, address));
-                if lease.is_returned() {
-                    self.leases_released.insert((record.revision, address));
-                }
-            }
-        }
-        let [before, after] = [&old, &new].map(|record| {
-            let lease = &record.as_ref()?.object;
-            let counts =
-                lease.state == LeaseState::Bound && matches!(lease.client, ClientKey::Id(_));
-            Some((lease.mac.filter(|_| counts)?, address))
-        });
-        if before != after {
-            update(&mut self.identified_by_mac, before, false);
-            update(&mut self.identified_by_mac, after, true);
-        }
+        let records = [old.as_deref(), new.as_deref()];
+        replace(&mut self.leases_due, records, due_entry);
+        replace(&mut self.leases_released, records, released_entry);
+        replace(&mut self.identified_by_mac, records, identified_entry);
         let free = new.as_ref().is_none_or(|record| record.object.free);
         self.pools.set_leased(address, !free);
         self.host_names.index_lease(
@@ -139,25 +123,55 @@ impl State {
         old
     }
 
-    /// Packs the trees that have an entry for each lease or machine.
-    pub(super) fn pack_large_indexes(&mut self) {
-        pack(&mut self.leases);
-        pack(&mut self.leases_due);
-        pack(&mut self.identified_by_mac);
-        pack(&mut self.machines_by_mac);
-        pack(&mut self.machines_by_uuid);
-        self.objects.values_mut().for_each(pack);
-        self.leases_by_client.pack();
-        self.host_names.pack();
+    /// Fills the empty table of leases and its indexes. Trees that are built in one go take less time and half the memory.
+    pub(super) fn load_leases(&mut self, records: Vec<Arc<Record<Lease>>>) {
+        let by_address = |record: Arc<Record<Lease>>| (record.object.address, record);
+        let table: BTreeMap<_, _> = records.into_iter().map(by_address).collect();
+        let records = || table.values().map(Arc::as_ref);
+        let leases = || records().map(|record| &record.object);
+        self.leases_by_client = ClientIndex::of(leases());
+        self.leases_due = records().filter_map(due_entry).collect();
+        self.leases_released = records().filter_map(released_entry).collect();
+        self.identified_by_mac = records().filter_map(identified_entry).collect();
+        self.host_names.load_leases(leases());
+        for record in records() {
+            let lease = &record.object;
+            self.pools.set_leased(lease.address, !lease.free);
+            self.count_bound(None, Some(record));
+        }
+        self.leases = table;
     }
 }
 
-/// Builds a tree again with full nodes. If entries were added one by one in order, its nodes are only half full.
-pub(super) fn pack<Tree>(tree: &mut Tree)
-where
-    Tree: Default + IntoIterator + FromIterator<Tree::Item>,
-{
-    *tree = std::mem::take(tree).into_iter().collect();
+fn due_entry(record: &Record<Lease>) -> Option<(Timestamp, Ipv4Addr)> {
+    let lease = &record.object;
+    (!lease.free).then_some((lease.held_until, lease.address))
+}
+
+fn released_entry(record: &Record<Lease>) -> Option<(Revision, Ipv4Addr)> {
+    let lease = &record.object;
+    lease
+        .is_returned()
+        .then_some((record.revision, lease.address))
+}
+
+fn identified_entry(record: &Record<Lease>) -> Option<(Mac, Ipv4Addr)> {
+    let lease = &record.object;
+    let counts = lease.state == LeaseState::Bound && matches!(lease.client, ClientKey::Id(_));
+    Some((lease.mac.filter(|_| counts)?, lease.address))
+}
+
+/// Replaces the entry of the old row in an index with that of the new one.
+pub(super) fn replace<R, T: Ord>(
+    index: &mut BTreeSet<T>,
+    old_and_new: [Option<&R>; 2],
+    entry_of: fn(&R) -> Option<T>,
+) {
+    let [before, after] = old_and_new.map(|row| row.and_then(entry_of));
+    if before != after {
+        update(index, before, false);
+        update(index, after, true);
+    }
 }
 
 /// A short hash for indexes (FNV-1a). Whoever finds an entry by it has to compare the text.
@@ -169,7 +183,7 @@ pub(super) fn short_hash(bytes: impl Iterator<Item = u8>) -> u32 {
 
 /// Adds items to an index, or takes them out.
 pub(super) fn update<T: Ord>(
-    index: &mut std::collections::BTreeSet<T>,
+    index: &mut BTreeSet<T>,
     items: impl IntoIterator<Item = T>,
     comes: bool,
 ) {

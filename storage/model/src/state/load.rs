@@ -1,8 +1,11 @@
 //! Builds a state from its stored rows. Decoding a row needs no state, so callers can do that on several threads.
 
+use std::sync::Arc;
+
 use super::row::{Digest, Row, RowKey};
 use super::table::{State, Stored};
 use crate::schema::{self, Corrupt};
+use crate::{Lease, Record};
 
 /// A stored row, decoded and hashed.
 #[derive(Debug)]
@@ -39,25 +42,33 @@ impl DecodedRow {
 
 /// A state that has only some of its rows so far.
 #[derive(Debug, Default)]
-pub struct PartialState(State);
+pub struct PartialState {
+    state: State,
+    /// These are indexed at the end, all at once.
+    leases: Vec<Arc<Record<Lease>>>,
+}
 
 impl PartialState {
     /// Adds a row. Rows can come in any order.
     pub fn add(&mut self, DecodedRow { key, row, stored }: DecodedRow) {
-        self.0.add_stored(&key, row, stored);
+        self.state.count_stored(&row, stored);
+        match row {
+            Row::Lease(record) => self.leases.push(record),
+            row => drop(self.state.index(&key, Some(row), stored)),
+        }
     }
 
     /// The state, once all rows are added.
     pub fn finish(mut self) -> Result<State, Corrupt> {
-        let found = self.0.meta.schema;
+        let found = self.state.meta.schema;
         if found > schema::CURRENT {
             return Err(Corrupt::Newer {
                 what: "state",
                 found,
             });
         }
-        self.0.pack_large_indexes();
-        Ok(self.0)
+        self.state.load_leases(self.leases);
+        Ok(self.state)
     }
 }
 

@@ -320,7 +320,6 @@ impl Digest {
 
     /// The digest of one row.
     pub(super) fn of_row(key: &[u8], value: &[u8]) -> Self {
-        // On processors without instructions for SHA-256, `ring` is about twice as fast as `sha2`.
         let mut hasher = Context::new(&SHA256);
         hasher.update(&(key.len() as u64).to_be_bytes());
         hasher.update(key);

@@ -196,11 +196,10 @@ impl State {
         }
     }
 
-    /// Adds a row that was read from the disk.
-    pub(super) fn add_stored(&mut self, key: &RowKey, row: Row, stored: Stored) {
+    /// Adds a row that was read from the disk to the digest and the budgets.
+    pub(super) fn count_stored(&mut self, row: &Row, stored: Stored) {
         self.digest.add(stored.digest);
-        self.spent.charge(Some(&row));
-        self.index(key, Some(row), stored);
+        self.spent.charge(Some(row));
     }
 
     /// All rows, in the order of their keys.
@@ -383,7 +382,7 @@ impl State {
     }
 
     /// Writes a row into its table and the indexes, or deletes it there. Returns the old row.
-    fn index(&mut self, key: &RowKey, row: Option<Row>, stored: Stored) -> Option<Row> {
+    pub(super) fn index(&mut self, key: &RowKey, row: Option<Row>, stored: Stored) -> Option<Row> {
         match (key, row) {
             (RowKey::Object(kind, name), row) => {
                 let new = match row {

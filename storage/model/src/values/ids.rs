@@ -208,7 +208,8 @@ impl<'de> Deserialize<'de> for Octets {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let text = String::deserialize(deserializer)?;
         // This is how they are stored.
-        if let Ok(octets) = hex::decode(&text) {
+        let mut octets = vec![0; text.len() / 2];
+        if hex::decode_to_slice(&text, &mut octets).is_ok() {
             return Ok(Self(octets));
         }
         let digits = text.trim().trim_start_matches("0x");
@@ -263,6 +264,20 @@ impl<'de> Deserialize<'de> for TextOctets {
 #[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash, JsonSchema)]
 #[schemars(with = "String", inline)]
 pub struct Sha256(pub [u8; 32]);
+
+impl Sha256 {
+    /// The digest of these bytes.
+    pub fn of(bytes: &[u8]) -> Self {
+        ring::digest::digest(&ring::digest::SHA256, bytes).into()
+    }
+}
+
+/// On processors without instructions for SHA-256, `ring` is about twice as fast as `sha2`.
+impl From<ring::digest::Digest> for Sha256 {
+    fn from(digest: ring::digest::Digest) -> Self {
+        Self(digest.as_ref().first_chunk().copied().unwrap_or_default())
+    }
+}
 
 impl fmt::Display for Sha256 {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
 
-use crate::state::indexes::{pack, update};
-use crate::{ClientKey, Mac, Octets};
+use crate::state::indexes::update;
+use crate::{ClientKey, Lease, Mac, Octets};
 
 /// There can be a million entries, and one with a MAC needs less than a third of the memory of one with any key.
 #[derive(Clone, Debug, Default)]
@@ -14,17 +14,26 @@ pub(in crate::state) struct ClientIndex {
 }
 
 impl ClientIndex {
+    pub fn of<'a>(leases: impl Iterator<Item = &'a Lease>) -> Self {
+        let (mut by_mac, mut by_id) = (Vec::new(), Vec::new());
+        for lease in leases {
+            match &lease.client {
+                ClientKey::Mac(mac) => by_mac.push((*mac, lease.address)),
+                ClientKey::Id(id) => by_id.push((id.clone(), lease.address)),
+            }
+        }
+        Self {
+            by_mac: by_mac.into_iter().collect(),
+            by_id: by_id.into_iter().collect(),
+        }
+    }
+
     /// Adds an address of a client, or takes it out.
     pub fn index(&mut self, client: &ClientKey, address: Ipv4Addr, comes: bool) {
         match client {
             ClientKey::Mac(mac) => update(&mut self.by_mac, [(*mac, address)], comes),
             ClientKey::Id(id) => update(&mut self.by_id, [(id.clone(), address)], comes),
         }
-    }
-
-    pub fn pack(&mut self) {
-        pack(&mut self.by_mac);
-        pack(&mut self.by_id);
     }
 
     /// The addresses of a client, in order.

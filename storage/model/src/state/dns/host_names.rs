@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
 
-use crate::state::indexes::{pack, short_hash, update};
+use crate::state::indexes::{replace, short_hash, update};
 use crate::{Lease, LeaseState, Object, ObjectKind, is_host_name};
 
 #[derive(Clone, Debug, Default)]
@@ -28,17 +28,11 @@ impl HostNames {
     }
 
     pub fn index_lease(&mut self, before: Option<&Lease>, after: Option<&Lease>) {
-        let entry = |lease: &Lease| Some((hash(label_of(lease)?), lease.address));
-        let (before, after) = (before.and_then(entry), after.and_then(entry));
-        if before != after {
-            update(&mut self.leases, before, false);
-            update(&mut self.leases, after, true);
-        }
+        replace(&mut self.leases, [before, after], lease_entry);
     }
 
-    pub fn pack(&mut self) {
-        pack(&mut self.objects);
-        pack(&mut self.leases);
+    pub fn load_leases<'a>(&mut self, leases: impl Iterator<Item = &'a Lease>) {
+        self.leases = leases.filter_map(lease_entry).collect();
     }
 
     /// The objects that have this name, or a name that begins with this one part.
@@ -92,6 +86,10 @@ pub(in crate::state) fn label_of(lease: &Lease) -> Option<&str> {
 
 pub(in crate::state) fn first_label(name: &str) -> &str {
     name.split('.').next().unwrap_or(name)
+}
+
+fn lease_entry(lease: &Lease) -> Option<(u32, Ipv4Addr)> {
+    Some((hash(label_of(lease)?), lease.address))
 }
 
 fn reversed(name: &str) -> String {
