@@ -203,6 +203,8 @@ struct Worker {
 impl Worker {
     fn start(program: &Path) -> io::Result<Self> {
         let (socket, of_worker) = UnixStream::pair()?;
+        // A worker that was stopped takes no order.
+        socket.set_write_timeout(Some(COMPILE))?;
         let child = Command::new(program)
             .arg(COMMAND)
             .env_clear()
