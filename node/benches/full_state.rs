@@ -1,7 +1,8 @@
 //! What a full site costs: 100,000 machines and 1,000,000 leases, the leases as so many writes.
 //! `make bench` prints how far the disk grew, how long the node takes to serve after a start with
 //! that state, its memory, what a backup costs and a cluster that is made of it, and how long a second
-//! node takes to have it all. `MACHINES` and `LEASES` take other numbers.
+//! node takes to have it all. `MACHINES` and `LEASES` take other numbers. `PROGRAM` names the `muster` that starts and
+//! restores, and `BEFORE` an older one that does the same in turn with it.
 #![allow(clippy::unwrap_used, clippy::expect_used, missing_docs)]
 
 #[path = "../tests/program/process/mod.rs"]
@@ -10,7 +11,8 @@ mod process;
 use std::fs::{self, File};
 use std::io::BufWriter;
 use std::net::{IpAddr, Ipv4Addr};
-use std::path::Path;
+use std::path::{Path, PathBuf};
+use std::process::Stdio;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::{Duration, Instant};
@@ -37,16 +39,50 @@ const PASSPHRASE: &str = "correct horse";
 async fn main() {
     let (machines, leases) = (number("MACHINES", 100_000), number("LEASES", 1_000_000));
     let dir = tempfile::tempdir().unwrap();
-    make(dir.path(), machines, leases).await;
+    let before = std::env::var_os("BEFORE").map(|path| Program::Before(path.into()));
+    let cluster = found(dir.path(), before.as_ref()).await;
+    make(cluster, dir.path(), machines, leases).await;
+    let programs = Vec::from_iter(before.into_iter().chain([Program::Present]));
     for _ in 0..STARTS {
-        start(dir.path());
+        for program in &programs {
+            start(program, dir.path());
+        }
     }
     let kept = tempfile::tempdir().unwrap();
     backup(dir.path(), kept.path()).await;
-    restore(kept.path());
-    start(&kept.path().join(RESTORED));
+    for program in &programs {
+        restore(program, kept.path());
+        start(program, &kept.path().join(RESTORED));
+        fs::remove_dir_all(kept.path().join(RESTORED)).unwrap();
+    }
     // From then on it is one of two, and cannot lead alone.
     reseed(dir.path()).await;
+}
+
+/// A `muster` that is measured.
+enum Program {
+    Present,
+    Before(PathBuf),
+}
+
+impl Program {
+    fn name(&self) -> &'static str {
+        match self {
+            Self::Present => "Muster",
+            Self::Before(_) => "Muster before",
+        }
+    }
+
+    /// Lets this program run the arguments of `command`.
+    fn takes(&self, command: std::process::Command) -> std::process::Command {
+        let Self::Before(path) = self else {
+            return command;
+        };
+        let mut own = std::process::Command::new(path);
+        own.args(command.get_args());
+        own.stdout(Stdio::null()).stderr(Stdio::null());
+        own
+    }
 }
 
 fn number(name: &str, otherwise: u32) -> u32 {
@@ -55,11 +91,24 @@ fn number(name: &str, otherwise: u32) -> u32 {
         .unwrap_or(otherwise)
 }
 
-async fn make(dir: &Path, machines: u32, leases: u32) {
-    let found = Start::Found {
-        admin_password_hash: "none".into(),
+/// An older program founds the cluster itself, so that the state has a schema that it can read.
+async fn found(dir: &Path, before: Option<&Program>) -> Cluster {
+    let Some(before) = before else {
+        let admin_password_hash = "none".into();
+        return leading(
+            dir,
+            Start::Found {
+                admin_password_hash,
+            },
+        )
+        .await;
     };
-    let cluster = leading(dir, found).await;
+    let mut serve = before.takes(process::serve(dir));
+    assert_eq!(process::started(serve.arg("--found"), dir).stop(), 0);
+    leading(dir, Start::Resume).await
+}
+
+async fn make(cluster: Cluster, dir: &Path, machines: u32, leases: u32) {
     let subnet = json!({
         "name": "site",
         "cidr": "10.0.0.0/8",
@@ -98,12 +147,13 @@ async fn make(dir: &Path, machines: u32, leases: u32) {
 }
 
 /// The program on what was made.
-fn start(dir: &Path) {
+fn start(program: &Program, dir: &Path) {
     let start = Instant::now();
-    let node = process::started(&mut process::serve(dir), dir);
+    let node = process::started(&mut program.takes(process::serve(dir)), dir);
     let (took, pid) = (start.elapsed(), node.0.id());
     println!(
-        "serves {:.2} s after its start, with {} MiB of memory, {} MiB at most",
+        "{} serves {:.2} s after its start, with {} MiB of memory, {} MiB at most",
+        program.name(),
         took.as_secs_f64(),
         memory(pid, "VmRSS").unwrap(),
         memory(pid, "VmHWM").unwrap(),
@@ -165,7 +215,7 @@ async fn backup(dir: &Path, kept: &Path) {
 }
 
 /// A cluster is made of the backup.
-fn restore(kept: &Path) {
+fn restore(program: &Program, kept: &Path) {
     let passphrase = kept.join("passphrase");
     fs::write(&passphrase, PASSPHRASE).unwrap();
     let start = Instant::now();
@@ -173,7 +223,7 @@ fn restore(kept: &Path) {
     command.arg("restore").arg(kept.join(BACKUP));
     command.arg("--passphrase-file").arg(passphrase);
     command.arg("--data-dir").arg(kept.join(RESTORED));
-    let mut restoring = process::Node(command.spawn().unwrap());
+    let mut restoring = process::Node(program.takes(command).spawn().unwrap());
     let mut most = 0;
     let status = loop {
         if let Some(status) = restoring.0.try_wait().unwrap() {
@@ -185,7 +235,8 @@ fn restore(kept: &Path) {
     };
     assert!(status.success(), "{status}");
     println!(
-        "a restore takes {:.1} s, with {most} MiB of memory at most",
+        "{} restores in {:.1} s, with {most} MiB of memory at most",
+        program.name(),
         start.elapsed().as_secs_f64()
     );
 }
