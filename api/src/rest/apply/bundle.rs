@@ -152,9 +152,13 @@ async fn read_and_apply(
     items: Vec<Node>,
 ) -> Result<Applied, Problem> {
     let mut sent = valid(app, caller.rights(), &set, options, items).await?;
-    let renames = app.read_for(sent.len(), |state| {
-        renames::postpone(caller.rights(), state, &set, options.prune, &mut sent)
-    });
+    let mut drafts = sent.iter().filter_map(|item| item.draft.as_ref().ok());
+    let renames = match drafts.any(identity::has_source_id) {
+        true => app.read_for(sent.len(), |state| {
+            renames::postpone(caller.rights(), state, &set, options.prune, &mut sent)
+        }),
+        false => Vec::new(),
+    };
     let bundle = Bundle {
         app,
         caller,

@@ -37,6 +37,11 @@ pub fn source_id(machine: &Machine) -> Option<&str> {
     machine.labels.get(SOURCE_ID_LABEL).map(String::as_str)
 }
 
+/// Whether a draft is a machine with the label [`SOURCE_ID_LABEL`].
+pub fn has_source_id(draft: &Draft) -> bool {
+    FileMachine::of(draft).is_some_and(|machine| machine.id.is_some())
+}
+
 /// Compares the machines of a bundle with the stored ones.
 pub struct MachineMatcher<'a> {
     rights: &'a Rights,

@@ -10,7 +10,7 @@ use reqwest::{Client, Response, StatusCode, Url, redirect};
 use serde::Deserialize;
 use serde_json::Value;
 
-use crate::Error;
+use crate::{Error, terminal};
 
 /// NetBox's default for `MAX_PAGE_SIZE`. With a lower one, it sends fewer objects.
 const PAGE_OBJECTS: usize = 1000;
@@ -202,7 +202,7 @@ impl NetBox {
             return Err(refusal(response).await);
         }
         serde_json::from_slice(&body(response).await?)
-            .map_err(|error| ListError::Malformed(one_line(&error.to_string())))
+            .map_err(|error| ListError::Malformed(short_line(&error.to_string())))
     }
 }
 
@@ -263,7 +263,7 @@ async fn refusal(response: Response) -> ListError {
         300..=399 => {
             let location = response.headers().get(LOCATION);
             let location = location.and_then(|value| value.to_str().ok()?.split('?').next());
-            ListError::Redirect(one_line(location.unwrap_or("another page")))
+            ListError::Redirect(short_line(location.unwrap_or("another page")))
         }
         400 => ListError::BadFilter(detail(response).await),
         401 | 403 => ListError::Forbidden(detail(response).await),
@@ -281,15 +281,14 @@ async fn detail(response: Response) -> String {
         return status.to_string();
     };
     let detail = json.get("detail").and_then(Value::as_str);
-    one_line(&detail.map_or_else(|| json.to_string(), str::to_owned))
+    short_line(&detail.map_or_else(|| json.to_string(), str::to_owned))
 }
 
 /// Why a request has failed, without its long URL.
 fn cause(error: reqwest::Error) -> String {
-    one_line(&chain(&error.without_url()))
+    short_line(&chain(&error.without_url()))
 }
 
-fn one_line(text: &str) -> String {
-    let printable = text.chars().filter(|character| !character.is_control());
-    printable.take(DETAIL_MAX).collect()
+fn short_line(text: &str) -> String {
+    terminal::one_line(&String::from_iter(text.chars().take(DETAIL_MAX)))
 }
