@@ -84,7 +84,8 @@ pub struct AddOptions {
 pub struct CanOptions {
     /// Name of the user.
     user: String,
-    /// `read`, `use`, `write`, `delete`, `install`, `render`, `secrets`, `power`, `run`, `claim` or `admin`.
+    /// `read`, `use`, `write`, `delete`, `install`, `render`, `secrets`, `power`, `run`, `claim`, `console`,
+    /// `firmware` or `admin`.
     verb: String,
     /// One thing, as in `machines/web1`, or all of a kind, as in `leases`.
     #[arg(value_name = "KIND[/KEY]")]
