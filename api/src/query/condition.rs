@@ -73,6 +73,8 @@ impl Condition {
     pub(super) fn required_label(&self) -> Option<(&str, &str)> {
         match self {
             Self::All(parts) => parts.iter().find_map(Self::required_label),
+            // The parser makes this of every condition, also of one without `or`.
+            Self::Any(parts) if parts.len() == 1 => parts.first()?.required_label(),
             // Without quotes, `null` also stands for a label that is absent.
             Self::Test(field, Test::Is { text, .. }) if text != "null" => {
                 Some((field.path.strip_prefix("labels.")?, text))
@@ -182,4 +184,32 @@ pub fn number(text: &str) -> Option<f64> {
 pub fn time(text: &str) -> Option<Timestamp> {
     let day = || format!("{text}T00:00:00Z").parse().ok();
     text.parse().ok().or_else(day)
+}
+
+#[cfg(test)]
+mod tests {
+    use muster_storage::model::ObjectKind;
+    use muster_types::resource::Resource;
+
+    use super::*;
+
+    #[test]
+    fn the_index_of_labels_serves_the_searches_that_require_one_value() {
+        let rack = Some(("rack", "r3"));
+        for (condition, selector, required) in [
+            (None, Some("rack=r3"), rack),
+            (None, Some("!spare,rack in (r3)"), rack),
+            (Some("bootenv=local and labels.rack=r3"), None, rack),
+            (Some("bootenv=local or labels.rack=r3"), None, None),
+            (Some("labels.rack=null"), None, None),
+            (None, Some("rack!=r3"), None),
+            (None, Some("rack in (r3, r4)"), None),
+            (None, Some("rack=r[3-4]"), None),
+        ] {
+            let machines = Resource::Objects(ObjectKind::Machine);
+            let parsed = Condition::selector(machines, condition, selector);
+            let found = parsed.as_ref().map(Condition::required_label);
+            assert_eq!(found.ok(), Some(required), "{condition:?} {selector:?}");
+        }
+    }
 }
