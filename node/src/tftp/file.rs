@@ -1,6 +1,6 @@
 //! Finds the file that a request names, in the form that its mode asks for (RFC 1350 §1).
 
-use sha2::Digest as _;
+use muster_storage::model::Sha256;
 use tokio::io::AsyncReadExt as _;
 
 use super::packet::Mode;
@@ -103,7 +103,7 @@ async fn as_netascii(tree: &Tree, content: Content) -> Result<Content, Refusal> 
     let converted = netascii(&text);
     Ok(Content {
         length: converted.len() as u64,
-        etag: hex::encode(sha2::Sha256::digest(&converted)),
+        etag: Sha256::of(&converted).to_string(),
         source: Source::Text(converted.into()),
         ..content
     })

@@ -178,7 +178,7 @@ impl<'a> Release<'a> {
             let member = format!("{}/{path}", apt.package.folder);
             let file = cache
                 .dir()
-                .join(format!("{sha256}-{}", sums::digest(member.as_bytes())));
+                .join(format!("{sha256}-{}", Sha256::of(member.as_bytes())));
             if !file.exists() {
                 wanted.insert(PathBuf::from(member), file.clone());
             }

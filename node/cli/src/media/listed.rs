@@ -90,7 +90,7 @@ impl<'a> Folder<'a> {
             .fetch_checked(
                 self.mirror,
                 &self.path(&name),
-                sums::digest(&signature),
+                Sha256::of(&signature),
                 check,
             )
             .await?;

@@ -7,7 +7,7 @@ use std::process::Command;
 use muster_model::Sha256;
 use tempfile::NamedTempFile;
 
-use super::{sums, unwritable};
+use super::unwritable;
 use crate::Error;
 
 const MESSAGE: &str = "-----BEGIN PGP SIGNED MESSAGE-----";
@@ -35,7 +35,7 @@ impl Trust {
     pub fn text(&self, url: &str, bytes: &[u8], detached: Option<&[u8]>) -> Result<String, Error> {
         let whole = String::from_utf8_lossy(bytes).into_owned();
         match (self.sha256, split(&whole)) {
-            (Some(expected), _) => match sums::digest(bytes) {
+            (Some(expected), _) => match Sha256::of(bytes) {
                 found if found == expected => Ok(whole),
                 found => Err(Error::Failed(format!(
                     "{url} has the SHA-256 {found}, not {expected} as expected; nothing was uploaded"

@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 
 use muster_model::Sha256;
-use sha2::Digest as _;
 
 /// Digests by the names of files.
 pub type Sums = BTreeMap<String, Sha256>;
@@ -23,8 +22,4 @@ pub fn parse(text: &str) -> Sums {
         ))
     };
     text.lines().filter_map(entry).collect()
-}
-
-pub fn digest(bytes: &[u8]) -> Sha256 {
-    Sha256(sha2::Sha256::digest(bytes).into())
 }
