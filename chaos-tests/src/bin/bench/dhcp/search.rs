@@ -36,7 +36,11 @@ const MATCHING: [(&str, &str); 5] = [
 
 /// One for each way in which a node reads a field.
 const NO_MATCH: [(&str, &str); 3] = [
-    ("nothing found, by a label", "label=rack=none"),
+    // With only one value, the index would answer.
+    (
+        "nothing found, by a label",
+        "label=rack%20in%20(none,other)",
+    ),
     (
         "nothing found, by a pattern on the description",
         "where=description~none",
