@@ -9,12 +9,13 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures::{Stream, TryStreamExt};
 use muster_storage::blobs::Blobs;
-use muster_storage::journal::{JournalFile, digest};
+use muster_storage::journal::JournalFile;
 use muster_storage::model::Sha256;
 use rand::seq::SliceRandom as _;
 use tokio::io::{AsyncReadExt, AsyncSeekExt};
 
 use crate::Error;
+use crate::host::Host;
 use crate::node::Node;
 use crate::peer::CHUNK_BYTES;
 use crate::wire::proto;
@@ -24,12 +25,16 @@ const STALL: Duration = Duration::from_secs(10);
 
 /// Bytes of an artifact that is on this node, from `offset` on, and at most `length`.
 pub async fn read(
+    host: &Host,
     blobs: &Blobs,
     sha: Sha256,
     offset: u64,
     length: u64,
 ) -> io::Result<impl Stream<Item = io::Result<Bytes>> + Send + 'static> {
-    let mut file = tokio::fs::File::open(blobs.path(&sha)).await?;
+    // The simulation gets only this far, because its artifacts have no files. A real thread would make its runs differ.
+    let path = blobs.path(&sha);
+    let opened = host.blocking(None, || std::fs::File::open(path)).await?;
+    let mut file = tokio::fs::File::from_std(opened);
     file.seek(SeekFrom::Start(offset)).await?;
     let file = file.take(length);
     Ok(futures::stream::try_unfold(file, |mut file| async move {
@@ -171,7 +176,7 @@ pub async fn fetch_journal_file(node: &Node, file: &JournalFile) -> Result<Optio
             pieces.map_ok(Vec::<u8>::from).try_concat().await
         };
         match whole.await.map_err(|error: io::Error| error.kind()) {
-            Ok(packed) if digest(&packed) == file.sha256 => return Ok(Some(packed)),
+            Ok(packed) if Sha256::of(&packed) == file.sha256 => return Ok(Some(packed)),
             Ok(_) | Err(io::ErrorKind::NotFound | io::ErrorKind::UnexpectedEof) => {
                 lacking.push(peer)
             }

@@ -483,7 +483,8 @@ impl proto::peer_server::Peer for Service {
             0 => u64::MAX,
             length => length,
         };
-        let pieces = artifacts::read(&self.parts.artifacts.blobs, sha, request.offset, length)
+        let (host, blobs) = (self.parts.node.memory.host(), &self.parts.artifacts.blobs);
+        let pieces = artifacts::read(host, blobs, sha, request.offset, length)
             .await
             .map_err(|error| match error.kind() {
                 std::io::ErrorKind::NotFound => {
