@@ -347,9 +347,14 @@ async fn a_power_cut_warns_and_only_a_shutdown_is_refused() {
         let order = json!({"action": action});
         api.post("/api/v1/dry-run/machines/m1/power", &order).await
     };
-    for action in ["off", "cycle", "reset"] {
+    for action in ["off", "cycle", "reset", "netboot"] {
         assert!(warnings(try_out(action).await).contains(MEMBER), "{action}");
     }
     assert!(!warnings(try_out("on").await).contains(MEMBER));
     assert_eq!(try_out("shutdown").await.problem(409).0, "protected");
+
+    let install = json!({"bootenv": "deb", "power": true});
+    let path = "/api/v1/dry-run/machines/m1/install?override_in_use=m1";
+    let of_install = warnings(api.post(path, &install).await);
+    assert_eq!(of_install.matches(MEMBER).count(), 1, "{of_install}");
 }

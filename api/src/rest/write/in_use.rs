@@ -10,7 +10,7 @@ use axum::middleware::Next;
 use axum::response::Response;
 use muster_storage::access::{Rights, Target};
 use muster_storage::command::PowerCommand;
-use muster_storage::model::{ObjectKind, PowerAction};
+use muster_storage::model::{BmcChange, ObjectKind, PowerAction};
 use muster_storage::state::Risk;
 use muster_storage::{Command, State};
 use muster_types::{Code, Problem, fields};
@@ -56,7 +56,10 @@ pub struct Assessment {
 impl Assessment {
     pub fn of(caller: &Caller, rights: &Rights, state: &State, command: &Command) -> Self {
         let mut risks = state.risks(command, &caller.access.actor);
-        risks.extend(power_cuts(caller, state, command));
+        // An install with power includes a `netboot`, which needs no second warning.
+        let warned = BTreeSet::from_iter(risks.iter().map(|risk| risk.machine));
+        let cuts = power_cuts(caller, state, command).into_iter();
+        risks.extend(cuts.filter(|cut| !warned.contains(&cut.machine)));
         let orphaned = orphaned_claims(rights, state, command);
         if risks.is_empty() {
             return Self {
@@ -85,7 +88,8 @@ impl Assessment {
     }
 }
 
-/// `off`, `cycle` and `reset` get the warning of a shutdown. They are never refused, because scripts use them for fencing.
+/// `off`, `cycle`, `reset` and `netboot` get the warning of a shutdown. They are never refused, because scripts use them
+/// for fencing.
 fn power_cuts(caller: &Caller, state: &State, command: &Command) -> Vec<Risk> {
     if let Command::Many(parts) = command {
         return parts
@@ -96,11 +100,16 @@ fn power_cuts(caller: &Caller, state: &State, command: &Command) -> Vec<Risk> {
     let Command::Power(command) = command else {
         return Vec::new();
     };
-    let PowerCommand::Order {
+    let (PowerCommand::Order {
         machine,
-        action: PowerAction::Off | PowerAction::Cycle | PowerAction::Reset,
+        action: PowerAction::Off | PowerAction::Cycle | PowerAction::Reset | PowerAction::Netboot,
         ..
-    } = **command
+    }
+    | PowerCommand::Change {
+        machine,
+        change: BmcChange::VirtualMedia,
+        ..
+    }) = **command
     else {
         return Vec::new();
     };
