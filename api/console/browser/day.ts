@@ -13,6 +13,7 @@ const PARTS: Record<string, () => Promise<{ chapters: Chapter[] }>> = {
   forms: () => import('./day/forms'),
   claims: () => import('./day/claims'),
   hardware: () => import('./day/hardware'),
+  marks: () => import('./day/marks'),
   'first-hour': () => import('./day/first-hour'),
   site: () => import('./day/site'),
 };

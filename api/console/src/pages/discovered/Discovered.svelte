@@ -18,6 +18,7 @@
   import { query } from '../../site/query.svelte';
   import { session } from '../../site/session.svelte';
   import Accept from './Accept.svelte';
+  import MarksDialog from './MarksDialog.svelte';
   import { acceptAll, forget, ignore, ignoreAll } from './plans';
 
   type Found = Schema['Discovered'];
@@ -34,6 +35,7 @@
   );
   let accepting = $state.raw<Found>();
   let opened = $state.raw<Found>();
+  let showsMarks = $state(false);
 
   const selection = new Selection();
   // A machine that has left the list is not ticked when it comes back.
@@ -45,7 +47,11 @@
     propose({ ...plan, choice: { outside: [], clear: () => selection.clear() } });
 </script>
 
-<Heading title="Discovered" />
+<Heading title="Discovered">
+  {#if session.may('admin', 'cluster')}
+    <button onclick={() => (showsMarks = true)}>Former MACs and serials…</button>
+  {/if}
+</Heading>
 <Lacking verb="write" kind="machines" />
 
 <Loaded answer={list}>
@@ -121,6 +127,7 @@
   </Chosen>
 {/if}
 {#if accepting}<Accept found={accepting} onclose={() => (accepting = undefined)} />{/if}
+{#if showsMarks}<MarksDialog onclose={() => (showsMarks = false)} />{/if}
 {#if opened}
   <Dialog title="What {opened.mac} says of itself" onclose={() => (opened = undefined)}>
     <Hardware hardware={opened.hardware} />
