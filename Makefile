@@ -88,7 +88,7 @@ rpm: deb
 # What is published of a release, at target/release-artifacts: packages, programs, media, SBOM, licences, checksums.
 release: root host no-suite-due
 	@deploy/build/setup.sh
-	$(MAKE) build agent-arm64
+	$(MAKE) agent-arm64 build
 	$(call build_program,release,muster-client)
 	rm -rf target/release-artifacts
 	deploy/build/release.sh $(released) target/release-artifacts

@@ -28,10 +28,6 @@ install -m 755 target/bin/muster-agent "$work/artifacts/${name/muster/muster-age
 arm64_agent=muster-agent-$version-aarch64-linux
 install -m 755 target/bin/muster-agent-arm64 "$work/artifacts/$arm64_agent"
 
-echo "release: the media"
-deploy/build/media.sh target/bin/muster-agent "$work/artifacts" "$version"
-deploy/build/media.sh target/bin/muster-agent-arm64 "$work/artifacts" "$version" arm64
-
 # cargo-cyclonedx writes beside the manifests.
 echo "release: what it is made of"
 mkdir "$work/source"
@@ -51,6 +47,11 @@ printf 'ignore-%s-dependencies = true\n' dev build >>"$work/licences.toml"
 "$about" generate --fail --locked --manifest-path node/Cargo.toml --target "$target" --config "$work/licences.toml" \
     --output-file "$work/artifacts/$name.licences.txt" deploy/build/licences.hbs
 cat api/console/dist/site/assets/licences.txt >>"$work/artifacts/$name.licences.txt"
+
+# They take longest, so they come after all else that can fail.
+echo "release: the media"
+deploy/build/media.sh target/bin/muster-agent "$work/artifacts" "$version"
+deploy/build/media.sh target/bin/muster-agent-arm64 "$work/artifacts" "$version" arm64
 
 (cd "$work/artifacts" && sha256sum -- * >"$work/SHA256SUMS")
 install -m 644 -t "$dir" "$work/artifacts"/* "$work/SHA256SUMS"
