@@ -4,6 +4,7 @@ mod boot;
 mod cluster;
 mod dhcp;
 mod dns;
+mod flags;
 mod jobs;
 mod table;
 

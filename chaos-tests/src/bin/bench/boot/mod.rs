@@ -28,7 +28,7 @@ pub struct Flags {
     #[arg(long)]
     quick: bool,
     /// Also measure the scripts and rendered files of three nodes of this binary, for example the last release.
-    #[arg(long, value_name = "BINARY")]
+    #[arg(long, value_name = "BINARY", value_parser = crate::flags::existing_binary)]
     before: Option<PathBuf>,
     /// Only these parts.
     #[arg(long, value_enum, value_delimiter = ',', default_values_t = Part::ALL)]

@@ -37,7 +37,7 @@ pub struct Flags {
     #[arg(long, conflicts_with_all = ["parts", "sites", "rounds", "seconds", "in_flight"])]
     short: bool,
     /// Also measure three nodes of this binary, for example the one before a change.
-    #[arg(long, value_name = "BINARY")]
+    #[arg(long, value_name = "BINARY", value_parser = crate::flags::existing_binary)]
     before: Option<PathBuf>,
     /// Also count what each lease costs the servers, with `perf`.
     #[arg(long)]
@@ -130,13 +130,6 @@ struct Cell {
 }
 
 pub fn run(flags: Flags) -> Result<()> {
-    if let Some(binary) = &flags.before {
-        anyhow::ensure!(
-            binary.is_file(),
-            "{} is not there; run `make bench-dhcp SHORT=1` on that commit first",
-            binary.display()
-        );
-    }
     let flags = flags.shortened();
     if flags.parts.contains(&Part::Sites) {
         sites(&flags)?;
