@@ -73,8 +73,6 @@ impl Condition {
     pub(super) fn required_label(&self) -> Option<(&str, &str)> {
         match self {
             Self::All(parts) => parts.iter().find_map(Self::required_label),
-            // The parser makes this of every condition, also of one without `or`.
-            Self::Any(parts) if parts.len() == 1 => parts.first()?.required_label(),
             // Without quotes, `null` also stands for a label that is absent.
             Self::Test(field, Test::Is { text, .. }) if text != "null" => {
                 Some((field.path.strip_prefix("labels.")?, text))

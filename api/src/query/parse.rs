@@ -57,6 +57,14 @@ impl Condition {
         Self::parse(resource, "label", &format!("({})", terms.join(") and (")))
     }
 
+    /// A single alternative stands for itself, so that a search can use its index.
+    fn any_of(alternatives: Vec<Self>) -> Self {
+        match <[Self; 1]>::try_from(alternatives) {
+            Ok([only]) => only,
+            Err(alternatives) => Self::Any(alternatives),
+        }
+    }
+
     fn negated(self) -> Self {
         Self::Not(Box::new(self))
     }
@@ -88,7 +96,7 @@ impl Parser<'_> {
         while self.keyword("or") || self.sign("||") {
             parts.push(self.all(depth)?);
         }
-        Ok(Condition::Any(parts))
+        Ok(Condition::any_of(parts))
     }
 
     fn all(&mut self, depth: usize) -> Parsed<Condition> {
@@ -164,7 +172,7 @@ impl Parser<'_> {
                 Some(end) if !self.sign(end) => {
                     return Err(self.expected(&format!("`,` or `{end}`")));
                 }
-                _ => return Ok(Condition::Any(parts)),
+                _ => return Ok(Condition::any_of(parts)),
             }
         }
     }

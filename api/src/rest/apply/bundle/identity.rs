@@ -54,21 +54,20 @@ pub struct MachineMatcher<'a> {
 }
 
 impl<'a> MachineMatcher<'a> {
-    /// None if no machine of the bundle has an id.
+    /// Reads all stored machines, to find those with the ids of the bundle.
     pub fn new(
         rights: &'a Rights,
         state: &'a State,
         set: &'a SetName,
         prunes: bool,
         drafts: impl Iterator<Item = &'a Draft>,
-    ) -> Option<Self> {
+    ) -> Self {
         let machines = drafts.filter_map(FileMachine::of);
         let in_file: BTreeMap<_, _> = machines.map(|machine| (machine.name, machine)).collect();
         let mut by_id = BTreeMap::<&str, (usize, Vec<&Machine>)>::new();
         for id in in_file.values().filter_map(|machine| machine.id) {
             by_id.entry(id).or_default().0 += 1;
         }
-        by_id.first_key_value()?;
         for machine in state.all::<Machine>() {
             if let Some((_, stored)) = source_id(machine).and_then(|id| by_id.get_mut(id))
                 && rights.sees(&Target::machine(machine))
@@ -76,14 +75,14 @@ impl<'a> MachineMatcher<'a> {
                 stored.push(machine);
             }
         }
-        Some(Self {
+        Self {
             rights,
             state,
             set,
             prunes,
             in_file,
             by_id,
-        })
+        }
     }
 
     /// The name under which the bundle must write a machine, by its name in the file. Only those that differ.

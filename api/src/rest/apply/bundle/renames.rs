@@ -47,9 +47,7 @@ pub fn postpone(
     sent: &mut [Sent],
 ) -> Vec<Rename> {
     let drafts = sent.iter().filter_map(|item| item.draft.as_ref().ok());
-    let Some(matcher) = MachineMatcher::new(rights, state, set, prunes, drafts) else {
-        return Vec::new();
-    };
+    let matcher = MachineMatcher::new(rights, state, set, prunes, drafts);
     let current_names = matcher.current_names();
     let spares = current_names.values();
     let mut spares: BTreeMap<&String, String> = spares
