@@ -26,7 +26,6 @@ use axum::routing::post;
 use muster_raft::Cluster;
 use muster_storage::command::JobCommand;
 use muster_storage::event::Subject;
-use muster_storage::journal::digest;
 use muster_storage::model::{self, Environment, Object, RunPhase, Sha256};
 use muster_storage::{Rejection, State};
 use muster_types::agent::{CALL_PATH, ENDING_PATH, ENROLL_PATH, FILE_PATH};
@@ -117,7 +116,7 @@ impl Claim {
                 .split_once(':')?;
             Some(Self {
                 machine: machine.parse().ok()?,
-                secret: digest(secret.as_bytes()),
+                secret: Sha256::of(secret.as_bytes()),
             })
         };
         read().ok_or_else(Refusal::malformed)

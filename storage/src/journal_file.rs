@@ -10,7 +10,8 @@ use bytes::{Buf as _, Bytes};
 use flate2::Compression;
 use flate2::bufread::GzDecoder;
 use flate2::write::GzEncoder;
-use muster_model::journal::{JournalFile, digest};
+use muster_model::Sha256;
+use muster_model::journal::JournalFile;
 
 use crate::blobs::Blobs;
 
@@ -79,7 +80,7 @@ pub fn read(blobs: &Blobs, file: &JournalFile) -> io::Result<OnDisk> {
     opened
         .take(file.size.saturating_add(1))
         .read_to_end(&mut packed)?;
-    Ok(if digest(&packed) == file.sha256 {
+    Ok(if Sha256::of(&packed) == file.sha256 {
         OnDisk::Whole(packed)
     } else {
         OnDisk::Changed

@@ -3,7 +3,7 @@
 use std::net::{IpAddr, SocketAddr};
 
 use muster_storage::State;
-use muster_storage::model::{Agents, Arch, Machine};
+use muster_storage::model::{Agents, Arch, Machine, Sha256};
 
 use crate::nodes::{NodeView, reached_at};
 
@@ -67,7 +67,7 @@ pub fn command(
     if !Arch::ALL.into_iter().any(fits) {
         return None;
     }
-    let ca = muster_storage::journal::digest(state.cluster()?.ca_pem.as_bytes());
+    let ca = Sha256::of(state.cluster()?.ca_pem.as_bytes());
     let sockets = Vec::from_iter(
         nodes
             .iter()

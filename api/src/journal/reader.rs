@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use muster_raft::Cluster;
-use muster_storage::journal::{Act, Body, JournalEntry, JournalFile, Stream, TailEntry, digest};
+use muster_storage::journal::{Act, Body, JournalEntry, JournalFile, Stream, TailEntry};
 use muster_storage::model::Sha256;
 use muster_storage::{State, Timestamp, journal_file};
 use muster_types::{Code, Problem};
@@ -221,7 +221,7 @@ impl Reader {
                     JournalEntry::decode(&stored).map(|entry| Found {
                         stream,
                         entry,
-                        digest: digest(&stored),
+                        digest: Sha256::of(&stored),
                     })
                 })
                 .collect();

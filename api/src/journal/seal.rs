@@ -6,7 +6,8 @@ use std::time::Duration;
 
 use metrics::{counter, describe_counter};
 use muster_raft::Cluster;
-use muster_storage::journal::{JournalFile, Stream, TailEntry, digest};
+use muster_storage::journal::{JournalFile, Stream, TailEntry};
+use muster_storage::model::Sha256;
 use muster_storage::{Command, State, Timestamp, journal_file};
 use tokio::time::{sleep, timeout};
 
@@ -132,7 +133,7 @@ async fn seal(cluster: &Cluster, entries: Vec<Arc<TailEntry>>) -> Result<(), Fai
         last: last.number,
         first_at: first.at,
         last_at: last.at,
-        chain: digest(&last.stored.0),
+        chain: Sha256::of(&last.stored.0),
         sha256,
         size,
     };

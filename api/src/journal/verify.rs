@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use muster_raft::Cluster;
 use muster_storage::Command;
-use muster_storage::journal::{Body, JournalEntry, JournalFile, Stream, TailEntry, digest};
+use muster_storage::journal::{Body, JournalEntry, JournalFile, Stream, TailEntry};
 use muster_storage::journal_file::{self, OnDisk, describe};
 use muster_storage::model::{Alert, AlertKind, Sha256};
 use muster_types::Problem;
@@ -213,7 +213,7 @@ impl Chain {
             Ok(entry) => entry,
             Err(error) => {
                 self.report(format!("{} is damaged: {error}", self.id(expected)));
-                return self.reach(expected, digest(stored));
+                return self.reach(expected, Sha256::of(stored));
             }
         };
         let follows_trimmed = expected == self.first && self.first > 1;
@@ -235,7 +235,7 @@ impl Chain {
             let trimmed = self.first.saturating_sub(1).to_string();
             self.is_start_explained |= act.detail.split(' ').any(|word| word == trimmed);
         }
-        self.reach(entry.number, digest(stored));
+        self.reach(entry.number, Sha256::of(stored));
     }
 
     fn reach(&mut self, number: u64, digest: Sha256) {

@@ -6,7 +6,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use muster_client::oidc::claims::{Claims, Purpose, quoted};
 use muster_client::oidc::remote::Remote;
-use muster_storage::journal::{Act, Ending, Origin, Proof, digest};
+use muster_storage::journal::{Act, Ending, Origin, Proof};
 use muster_storage::model::{Identity, Provider, Session, Sha256, Token, User};
 use muster_storage::{Actor, Command, Proposal, Remember, RequestId, State};
 use muster_types::access as api;
@@ -210,7 +210,7 @@ async fn verify(
     Ok(Verified {
         provider,
         claims,
-        digest: digest(signed.as_bytes()),
+        digest: Sha256::of(signed.as_bytes()),
         origin,
     })
 }
@@ -249,7 +249,7 @@ impl Person {
 fn free_name(state: &State, identity: &Identity, claims: &Claims) -> String {
     let preferred = format!("{}{}", User::PERSON, claims.preferred_name());
     let mark =
-        hex::encode(digest(format!("{}\0{}", identity.issuer, identity.subject).as_bytes()).0);
+        hex::encode(Sha256::of(format!("{}\0{}", identity.issuer, identity.subject).as_bytes()).0);
     let marked = (6..=mark.len()).map(|length| format!("{preferred}-{mark:.length$}"));
     let free = std::iter::once(preferred.clone())
         .chain(marked)

@@ -6,9 +6,7 @@ mod search;
 use std::time::Duration;
 
 use muster_api::journal::Reader;
-use muster_storage::journal::{
-    Act, Body, Ending, JournalEntry, JournalFile, LeasePeriod, Stream, digest,
-};
+use muster_storage::journal::{Act, Body, Ending, JournalEntry, JournalFile, LeasePeriod, Stream};
 use muster_storage::model::{ClientKey, LeaseState, Octets, Sha256};
 use muster_storage::{Actor, Command, Mac, Revision, State, Timestamp, journal_file};
 use serde_json::{Value, json};
@@ -71,7 +69,7 @@ async fn seal(api: &Api, stream: Stream, forge: impl FnOnce(&mut Vec<Vec<u8>>)) 
         last: last.number,
         first_at: first.at,
         last_at: last.at,
-        chain: digest(&last.stored.0),
+        chain: Sha256::of(&last.stored.0),
         sha256,
         size,
     };
@@ -231,7 +229,7 @@ fn files_of_the_first_format_stay_readable() {
 fn a_year_of_leases_fits_into_a_gibibyte() {
     let (count, mut previous) = (2048, Sha256::default());
     let entry = |number: u64| {
-        let random = digest(&number.to_be_bytes()).0;
+        let random = Sha256::of(&number.to_be_bytes()).0;
         let at = Timestamp(1_800_000_000_000 + number * 4320 + u64::from(random[0]));
         let name = format!("rack{}-node{}", random[1], random[2]);
         let tenure = LeasePeriod {
@@ -253,7 +251,7 @@ fn a_year_of_leases_fits_into_a_gibibyte() {
             body: Body::LeasePeriod(tenure),
         };
         let stored = entry.encode().unwrap();
-        previous = digest(&stored);
+        previous = Sha256::of(&stored);
         stored
     };
     let entries: Vec<Vec<u8>> = (0..count).map(entry).collect();

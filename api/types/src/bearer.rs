@@ -3,7 +3,6 @@
 use std::ops::Range;
 
 use muster_model::{HIDDEN, Sha256, Token};
-use sha2::Digest as _;
 
 use crate::agent::INVITATION;
 
@@ -30,7 +29,7 @@ pub fn token_id(token: &str) -> String {
 
 /// The hash under which the cluster knows a token.
 pub fn hash(token: &str) -> Sha256 {
-    Sha256(sha2::Sha256::digest(token.trim()).into())
+    Sha256::of(token.trim().as_bytes())
 }
 
 /// The problem of a name that is a token.

@@ -15,6 +15,7 @@ use http_body_util::{BodyExt as _, Full};
 use hyper::body::Incoming;
 use hyper::{Request, Response};
 use hyper_util::rt::TokioIo;
+use muster_model::Sha256;
 use parking_lot::{Mutex, MutexGuard};
 use rustls::ServerConfig;
 use socket2::SockRef;
@@ -201,7 +202,7 @@ impl Controllers {
         for listener in host.inside(|| wiring.listen(count))? {
             runtime.spawn(serve(listener, acceptor.clone(), Arc::clone(&all), wiring));
         }
-        let certificate = muster_model::journal::digest(made.cert.der()).to_string();
+        let certificate = Sha256::of(made.cert.der()).to_string();
         Ok(Self {
             certificate,
             all,

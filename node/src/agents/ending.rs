@@ -8,8 +8,7 @@ use axum::extract::{Request, State as Shared};
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use muster_raft::{Cluster, Keyring};
 use muster_storage::command::{JobCommand, StepReport};
-use muster_storage::journal::digest;
-use muster_storage::model::{Environment, Log, NextAction, ReturnedFile};
+use muster_storage::model::{Environment, Log, NextAction, ReturnedFile, Sha256};
 use muster_storage::{Revision, State};
 use muster_types::agent::{Answer, Ending, MESSAGE_MAX, Ticket};
 use muster_types::mask::Mask;
@@ -137,7 +136,7 @@ async fn commit(
 
     let mut report = report_of(cluster, &keyring, machine, &ending);
     report.files = returned;
-    let sha256 = digest(&bytes);
+    let sha256 = Sha256::of(&bytes);
     let size = bytes.len() as u64;
     // Nothing has run for a reboot that was refused.
     if cluster.read(|state| reboot_ticket(state, worker)) != Some(ending.ticket) {

@@ -6,7 +6,7 @@ use muster_raft::Cluster;
 use muster_render::machine_token::{self, Grant};
 use muster_storage::State;
 use muster_storage::command::{Admission, JobCommand};
-use muster_storage::journal::digest;
+use muster_storage::model::Sha256;
 use muster_types::agent::{Answer, Enrollment, INVITATION};
 use uuid::Uuid;
 
@@ -75,7 +75,7 @@ fn admission(cluster: &Cluster, machine: Uuid, token: &str) -> Result<Option<Adm
             }
             None => token
                 .starts_with(INVITATION)
-                .then(|| Admission::Invitation(digest(token.as_bytes()))),
+                .then(|| Admission::Invitation(Sha256::of(token.as_bytes()))),
         },
     )
 }

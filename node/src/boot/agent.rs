@@ -11,9 +11,9 @@ use axum::response::{IntoResponse as _, Response};
 use muster_raft::Cluster;
 use muster_render::machine_token;
 use muster_storage::command::DiscoveryCommand;
-use muster_storage::model::{DiscoveryReport, Mac, Machine};
+use muster_storage::model::{DiscoveryReport, Mac, Machine, Sha256};
 use muster_storage::state::{BootClient, BootTarget, DISCOVERY, IPV6_SCHEMA, Judgement};
-use muster_storage::{Actor, Proposal, State, Timestamp, journal};
+use muster_storage::{Actor, Proposal, State, Timestamp};
 use muster_types::agent::{REPORT_MAX, Reply, Report};
 use tokio::time::timeout;
 
@@ -52,7 +52,7 @@ pub(super) async fn answer(Shared(cluster): Shared<Cluster>, request: Request) -
     let Ok(mac) = report.mac.parse::<Mac>() else {
         return refusal(StatusCode::BAD_REQUEST, "the report names no NIC");
     };
-    let agent = journal::digest(report.secret.as_bytes());
+    let agent = Sha256::of(report.secret.as_bytes());
     let sighting = DiscoveryReport::new(mac, address, agent, report.hardware.tidied());
     let machine = cluster.read(|state| Some(state.machine_with_mac(mac)?.uuid));
     let has_token = machine.is_some_and(|it| machine_token::is_good(&cluster, it, &report.token));

@@ -213,7 +213,7 @@ pub enum Body {
 pub struct JournalEntry {
     /// Its number in the stream.
     pub number: u64,
-    /// The [`digest`] of the entry before. Zeros in the first one.
+    /// The SHA-256 of the entry before, in its stored form. Zeros in the first one.
     pub previous: Octets,
     /// When it was written.
     pub at: Timestamp,
@@ -233,11 +233,6 @@ impl JournalEntry {
     pub fn encode(&self) -> Result<Vec<u8>, Corrupt> {
         schema::encode("journal entry", self)
     }
-}
-
-/// The digest of an entry in its stored form.
-pub fn digest(stored: &[u8]) -> Sha256 {
-    Sha256::of(stored)
 }
 
 /// An entry in the tail. It stays in its stored form, which takes less memory and is what the digest covers.
@@ -268,7 +263,7 @@ pub struct JournalFile {
     pub first_at: Timestamp,
     /// When its last entry was written.
     pub last_at: Timestamp,
-    /// The [`digest`] of its last entry.
+    /// The SHA-256 of its last entry, in its stored form.
     pub chain: Sha256,
     /// The SHA-256 of the file.
     pub sha256: Sha256,

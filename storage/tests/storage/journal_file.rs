@@ -1,7 +1,8 @@
 //! Sealed files of the journal that released versions wrote stay readable.
 
-use muster_storage::journal::{JournalEntry, digest};
+use muster_storage::journal::JournalEntry;
 use muster_storage::journal_file::{pack, unpack};
+use muster_storage::model::Sha256;
 
 /// The first file of the audit record, from the data directory that `node/tests/program/offered` keeps of the version.
 const OF_0_3_0: &[u8] = include_bytes!("journal-0.3.0.gz");
@@ -15,7 +16,7 @@ fn a_file_of_0_3_0_is_read_and_its_chain_holds() {
         let entry = JournalEntry::decode(stored).unwrap();
         assert_eq!((entry.number, &entry.previous.0), (number, &previous));
         assert_eq!(entry.encode().unwrap(), *stored);
-        previous = digest(stored).0.to_vec();
+        previous = Sha256::of(stored).0.to_vec();
     }
     let packed = pack(entries.iter().map(|stored| &**stored)).unwrap();
     assert_eq!(unpack(&packed).unwrap(), entries);

@@ -82,7 +82,7 @@ impl Link {
             .1
             .peer_certificates()
             .and_then(<[_]>::first);
-        let certificate = muster_model::journal::digest(shown.map_or(&[], |it| it));
+        let certificate = Sha256::of(shown.map_or(&[], |it| it));
         // Some controllers read only headers in their usual spelling.
         let handshake = Builder::new()
             .title_case_headers(true)

@@ -23,7 +23,8 @@ use muster_bmc::order::{Ending, Fence, Firmware, NoTurn, carry_out};
 use muster_bmc::{Session, Target};
 use muster_model::command::Actor;
 use muster_model::{
-    Bmc, BmcIdentity, Power, PowerAction, PowerOrder, PowerPhase, PowerStep, Revision, Timestamp,
+    Bmc, BmcIdentity, Power, PowerAction, PowerOrder, PowerPhase, PowerStep, Revision, Sha256,
+    Timestamp,
 };
 use rustls::ServerConfig;
 use tokio::net::TcpListener;
@@ -60,7 +61,7 @@ impl Bench {
         let bmc = Bmc {
             address: format!("https://{}", listener.local_addr().unwrap()),
             user: USER.to_owned(),
-            certificate: Some(muster_model::journal::digest(made.cert.der())),
+            certificate: Some(Sha256::of(made.cert.der())),
             ..Bmc::default()
         };
         let shared = Arc::new(Mutex::new(simulated));

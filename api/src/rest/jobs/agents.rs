@@ -7,8 +7,7 @@ use muster_render::agent;
 use muster_render::template::nodes_for;
 use muster_storage::access::{Target, Verb};
 use muster_storage::command::JobCommand;
-use muster_storage::journal::digest;
-use muster_storage::model::Agents;
+use muster_storage::model::{Agents, Sha256};
 use muster_types::agent::INVITATION;
 use muster_types::cluster::Nothing;
 use muster_types::jobs::{self as api, Agent, Invitation};
@@ -78,7 +77,7 @@ async fn invite(
     })?;
     let invite = JobCommand::Invite {
         machine,
-        token: digest(token.as_bytes()),
+        token: Sha256::of(token.as_bytes()),
     };
     write(&app, caller.without_key(), None, invite.into()).await?;
     Ok(Json(Invitation {

@@ -5,7 +5,7 @@ use std::fs;
 use anyhow::{Result, ensure};
 use muster_chaos::lab::container::Container;
 use muster_chaos::lab::{content, wait_until};
-use muster_storage::journal::digest;
+use muster_storage::model::Sha256;
 use serde_json::Value;
 
 use super::{Site, has};
@@ -107,7 +107,7 @@ fn snapshot(site: &Site) -> Result<()> {
     let dir = site.cluster.lab().dir().join("snapshots");
     site.muster(&format!("jobs files {job} --to {}", dir.display()))?
         .ok()?;
-    let fetched = digest(&fs::read(dir.join("m3/etcd.db"))?).to_string();
+    let fetched = Sha256::of(&fs::read(dir.join("m3/etcd.db"))?).to_string();
     ensure!(
         ended["runs"][0]["results"][0]["message"] == fetched,
         "{fetched}: {ended:#}"

@@ -8,7 +8,7 @@ use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use muster_storage::journal::digest;
+use muster_storage::model::Sha256;
 use parking_lot::Mutex;
 
 /// A longer file is no loader. Its tag is its stamp.
@@ -33,7 +33,7 @@ impl FileTags {
         if let Some((_, tag)) = known.filter(|(of, _)| *of == stamp) {
             return Ok(tag);
         }
-        let tag = digest(&tokio::fs::read(path).await?).to_string();
+        let tag = Sha256::of(&tokio::fs::read(path).await?).to_string();
         self.0.lock().insert(path.to_owned(), (stamp, tag.clone()));
         Ok(tag)
     }

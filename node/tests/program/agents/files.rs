@@ -3,7 +3,7 @@
 use std::fs;
 use std::os::unix::fs::PermissionsExt as _;
 
-use muster_storage::journal::digest;
+use muster_storage::model::Sha256;
 use serde_json::{Value, json};
 
 use super::{Agent, Lab};
@@ -18,7 +18,7 @@ const USERS: &str = r#"
 "#;
 
 fn ending(script: &Value, name: &str, size: u64) -> Value {
-    let file = json!({"name": name, "sha256": digest(SNAPSHOT.as_bytes()), "size": size});
+    let file = json!({"name": name, "sha256": Sha256::of(SNAPSHOT.as_bytes()), "size": size});
     json!({"ticket": script["ticket"], "done": true, "files": [file]})
 }
 
@@ -42,7 +42,7 @@ impl Lab {
     /// What anybody gets who asks the boot service for the digest of the snapshot.
     fn by_digest(&self) -> String {
         let port = &self.site.record["boot_port"];
-        let sha256 = digest(SNAPSHOT.as_bytes());
+        let sha256 = Sha256::of(SNAPSHOT.as_bytes());
         let url = format!("http://127.0.0.1:{port}/artifacts/any?sha256={sha256}");
         said(
             &self

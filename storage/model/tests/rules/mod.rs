@@ -14,9 +14,8 @@ mod schema_6;
 use std::fmt::Write as _;
 
 use cases::Case;
-use muster_model::journal::digest;
 use muster_model::state::Budget;
-use muster_model::{Actor, Entry, Proposal, RequestId, Revision, State, Timestamp, schema};
+use muster_model::{Actor, Entry, Proposal, RequestId, Revision, Sha256, State, Timestamp, schema};
 use serde_json::{Value, from_value, json};
 use uuid::Uuid;
 
@@ -38,7 +37,7 @@ fn completed(state: &State, mut command: Value) -> Value {
         let (Some(first), Some(last)) = (tail.first(), tail.last()) else {
             return json!("trim_journal");
         };
-        let chain = digest(&last.stored.0);
+        let chain = Sha256::of(&last.stored.0);
         *file = json!({"stream": file, "first": first.number, "last": last.number, "first_at": first.at,
             "last_at": last.at, "chain": chain, "sha256": chain, "size": 100 * tail.len()});
     }

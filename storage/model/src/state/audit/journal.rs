@@ -3,9 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use crate::journal::{
-    Act, Body, Delivery, JournalEntry, JournalFile, Receiver, Stream, TailEntry, digest,
-};
+use crate::journal::{Act, Body, Delivery, JournalEntry, JournalFile, Receiver, Stream, TailEntry};
 use crate::state::row::{Digest, Row, RowKey};
 use crate::state::table::{Context, Meta, State};
 use crate::{Effect, Octets, Rejection, Revision, Sha256, Timestamp};
@@ -137,7 +135,7 @@ impl State {
         let in_tail = self
             .tail(stream, 0)
             .next_back()
-            .map(|it| (it.number, digest(&it.stored.0)));
+            .map(|it| (it.number, Sha256::of(&it.stored.0)));
         let in_file = || {
             self.journal_files(stream)
                 .next_back()
@@ -248,7 +246,7 @@ impl State {
             .journal
             .tail
             .get(&(file.stream, file.last))
-            .map(|(entry, _)| (digest(&entry.stored.0), entry.at));
+            .map(|(entry, _)| (Sha256::of(&entry.stored.0), entry.at));
         if first != Some((file.first, file.first_at)) || last != Some((file.chain, file.last_at)) {
             return Err(Rejection::Conflict(
                 "the file does not have the oldest entries of the tail".into(),
