@@ -353,8 +353,11 @@ async fn a_power_cut_warns_and_only_a_shutdown_is_refused() {
     assert!(!warnings(try_out("on").await).contains(MEMBER));
     assert_eq!(try_out("shutdown").await.problem(409).0, "protected");
 
-    let install = json!({"bootenv": "deb", "power": true});
-    let path = "/api/v1/dry-run/machines/m1/install?override_in_use=m1";
-    let of_install = warnings(api.post(path, &install).await);
-    assert_eq!(of_install.matches(MEMBER).count(), 1, "{of_install}");
+    let warnings_of_install = async |power: bool| {
+        let path = "/api/v1/dry-run/machines/m1/install?override_in_use=m1";
+        let order = json!({"bootenv": "deb", "power": power});
+        warnings(api.post(path, &order).await)
+    };
+    let without_power = warnings_of_install(false).await;
+    assert_eq!(warnings_of_install(true).await, without_power);
 }
