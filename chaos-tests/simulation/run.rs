@@ -97,13 +97,16 @@ async fn live(seed: u64, mutant: Option<Mutant>, echo: bool, steps: &AtomicU64) 
             let jobs = jobs::is_in(seed).then(|| Jobs::start(&world, seed));
             let claims = claims::is_in(seed, mutant).then(|| Claims::start(&world, seed));
             let until = oracle.now() + CHAOS;
-            tokio::select! {
-                biased;
-                () = broken(&oracle, steps) => {}
-                made = break_things(&world, until) => {
-                    faults = made;
-                    heal(&world, &clients, orders.as_deref(), jobs.as_deref(), claims.as_deref()).await;
-                }
+            if let Some(made) = until_broken(break_things(&world, until), &oracle, steps).await {
+                faults = made;
+                let healing = heal(
+                    &world,
+                    &clients,
+                    orders.as_deref(),
+                    jobs.as_deref(),
+                    claims.as_deref(),
+                );
+                until_broken(healing, &oracle, steps).await;
             }
         }
         Err(problem) => oracle.violated(problem),
@@ -157,7 +160,20 @@ async fn break_things(world: &Arc<World>, until: Duration) -> u64 {
     }
 }
 
-/// Resolves when a rule does not hold.
+/// Does `work`, unless a rule is broken first.
+async fn until_broken<T>(
+    work: impl Future<Output = T>,
+    oracle: &Oracle,
+    steps: &AtomicU64,
+) -> Option<T> {
+    tokio::select! {
+        biased;
+        () = broken(oracle, steps) => None,
+        done = work => Some(done),
+    }
+}
+
+/// Resolves when a rule does not hold. Meanwhile it counts `steps`, which show that virtual time passes.
 async fn broken(oracle: &Oracle, steps: &AtomicU64) {
     while oracle.violation().is_none() {
         steps.fetch_add(1, Ordering::Relaxed);
