@@ -81,7 +81,7 @@ impl Leadership {
                 )));
             }
             Some(to) => {
-                self.wait_caught_up(to).await?;
+                self.wait_caught_up(to, view.last_log).await?;
                 to
             }
             None => self.best_voter(&view).ok_or_else(|| {
@@ -106,11 +106,13 @@ impl Leadership {
         }
     }
 
-    /// Waits until a voter has nearly all of the log. Before that it cannot be elected, and the others
-    /// would not wait for it.
-    async fn wait_caught_up(&self, to: u64) -> Result<(), Error> {
+    /// Waits until a voter has the entry `newest`, and nearly all that came after it. Once the hand-over has begun, it has
+    /// only the shortest election time-out to get the rest. If it misses that, writes pause until the next election.
+    async fn wait_caught_up(&self, to: u64, newest: u64) -> Result<(), Error> {
         let mut view = self.node.view.clone();
-        let close = |view: &Arc<View>| !view.leading || view.has_caught_up(to);
+        let has_newest = |view: &View| view.matched.get(&to) >= Some(&newest);
+        let close =
+            |view: &Arc<View>| !view.leading || (has_newest(view) && view.has_caught_up(to));
         match tokio::time::timeout(SETTLING, view.wait_for(close)).await {
             Ok(Ok(view)) if view.leading => Ok(()),
             Ok(_) => Err(Error::NoLeader),

@@ -45,6 +45,30 @@ fn a_leader_whose_disk_hangs() -> Result<()> {
     hanging(VICTIM)
 }
 
+#[test]
+#[ignore = "needs the lab"]
+fn leadership_is_not_handed_to_a_node_that_lacks_the_last_write() -> Result<()> {
+    let (disk, cluster) = site(SIZE)?;
+    with_logs(&cluster, || {
+        cluster.transfer(0)?;
+        let leader = cluster.node(0);
+        let leader_changes = || leader.metric("muster_raft_leader_changes_total");
+        let changes_before = leader_changes()?;
+
+        // The last write is the audit entry of this request.
+        let hanging = disk.hang()?;
+        let transfer = leader.cli(&["cluster", "transfer", cluster.node(VICTIM).name()])?;
+        ensure!(
+            transfer.stderr.contains("that node is"),
+            "it is not refused: {transfer:?}"
+        );
+        ensure!(leader_changes()? == changes_before, "there was an election");
+
+        drop(hanging);
+        cluster.wait_settled(TIMEOUT)
+    })
+}
+
 /// Three nodes, the victim on a disk of its own.
 fn site(size: u64) -> Result<(Disk, Cluster)> {
     let lab = Lab::new()?;
