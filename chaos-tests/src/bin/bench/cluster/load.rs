@@ -65,18 +65,25 @@ pub async fn drive<C: Caller>(callers: Vec<C>, window: Window) -> Measured {
         took: window.measured,
         latencies: Vec::new(),
     };
+    let mut late = Vec::new();
     for task in tasks {
         match task.await {
             Ok(one) => {
                 all.failed += one.failed;
                 all.failure = all.failure.take().or(one.failure);
                 all.latencies.extend(one.latencies);
+                late.extend(one.late);
             }
             Err(error) => {
                 all.failed += 1;
                 all.failure = Some(error.to_string());
             }
         }
+    }
+    // If calls take longer than the window, it lasts until they have ended.
+    if all.latencies.is_empty() {
+        all.latencies = late;
+        all.took = start.elapsed();
     }
     all.latencies.sort_unstable();
     all.done = all.latencies.len();
@@ -88,23 +95,20 @@ struct One {
     failed: usize,
     failure: Option<String>,
     latencies: Vec<u32>,
+    /// The latency of the last call, which ends after the window.
+    late: Option<u32>,
 }
 
 async fn client(mut caller: impl Caller, start: Instant, end: Instant) -> One {
     let mut one = One::default();
     loop {
         let called = Instant::now();
-        if called >= end {
-            return one;
-        }
         let result = caller.call().await;
         let now = Instant::now();
+        let micros = u32::try_from(now.duration_since(called).as_micros()).unwrap_or(u32::MAX);
         match result {
-            Ok(()) if now >= start && now < end => {
-                let micros = now.duration_since(called).as_micros();
-                one.latencies
-                    .push(u32::try_from(micros).unwrap_or(u32::MAX));
-            }
+            Ok(()) if now >= end => one.late = Some(micros),
+            Ok(()) if now >= start => one.latencies.push(micros),
             Ok(()) => {}
             Err(error) => {
                 one.failed += 1;
@@ -112,6 +116,9 @@ async fn client(mut caller: impl Caller, start: Instant, end: Instant) -> One {
                 // Backs off after an error.
                 tokio::time::sleep(Duration::from_millis(10)).await;
             }
+        }
+        if now >= end {
+            return one;
         }
     }
 }
