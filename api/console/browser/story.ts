@@ -187,6 +187,15 @@ async function survivesItsNodes(tab: Tab) {
   await tab.sees('rack=r7');
 }
 
+/** The page polls the audit log. A node records that once in each hour of the clock, and the test may cross one. */
+async function assertOneAuditReadEachHour(tab: Tab) {
+  const reads = tab.page.getByRole('button', { name: /read audit/ }).locator('time');
+  const times = await reads.evaluateAll((elements) => elements.map((time) => time.getAttribute('datetime')));
+  const hours = times.map((time) => new Date(time ?? '').getUTCHours());
+  assert.notEqual(hours.length, 0);
+  assert.deepEqual(hours, [...new Set(hours)]);
+}
+
 async function cancelsAndLeaves(tab: Tab) {
   await tab.press('web1');
   await tab.press('Cancel install…');
@@ -207,11 +216,10 @@ async function cancelsAndLeaves(tab: Tab) {
   await tab.sees('ordered power r9-3');
   await tab.press(/created user vera/);
   await tab.isAccessible();
-  // An open page of the record does not add to it.
   await tab.press(/created user vera/);
   await api('PATCH', '/machines/web1/labels', { rack: 'r8' });
   await tab.page.getByRole('listitem').first().getByText('labels.rack').waitFor();
-  assert.equal(await tab.page.getByRole('button', { name: /read audit/ }).count(), 1);
+  await assertOneAuditReadEachHour(tab);
   const token = await tab.page.evaluate(() => sessionStorage.getItem('muster-token'));
   await tab.press('admin');
   // The page may be reading the record, or the machine that has just changed, while its token is revoked.
