@@ -81,13 +81,13 @@ check_sector_size() {
 }
 
 check_room() {
-    local offset length
+    local offset length end=0
     while read -r offset length _; do
-        [ $((offset + length)) -le $((sectors * 512)) ] ||
-            fail "the image is larger than the disk $there; choose a larger one"
-        [ -z "$seed" ] || [ $((offset + length)) -le $(($(seed_start "$sectors") * 512)) ] ||
-            fail "the partition for cloud-init needs 36 MiB after the image; choose a larger disk than $there"
+        end=$((offset + length > end ? offset + length : end))
     done <partitions
+    [ $end -le $((sectors * 512)) ] || fail "the image is larger than the disk $there; choose a larger one"
+    [ -z "$seed" ] || [ $end -le $(($(seed_start "$sectors") * 512)) ] ||
+        fail "the partition for cloud-init needs 36 MiB after the image; choose a larger disk than $there"
 }
 
 # identifiers: turns the output of `blkid -o export` into lines `KIND VALUE DEVICE`. Spaces in a value become `_`.

@@ -41,6 +41,9 @@ fn an_image_needs_a_disk_with_its_sector_size_and_enough_room() -> Result<()> {
             "accepted",
         ),
         ("disk_mebibytes=13", "larger than the disk"),
+        ("disk_mebibytes=13 seed=user-data", "larger than the disk"),
+        ("disk_mebibytes=48 seed=user-data", "needs 36 MiB"),
+        ("disk_mebibytes=49 seed=user-data", "accepted"),
     ])
 }
 

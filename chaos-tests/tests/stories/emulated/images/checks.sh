@@ -3,7 +3,7 @@
 #   sh checks.sh PATH_OF_INSTALLER_CHECKS 'NAME=VALUE…'
 # shellcheck shell=dash disable=SC1090,SC2034 # The checks read the variables.
 PATH=$PATH:/sbin
-table=gpt image_sector_size=512 first_mebibyte=1 sector_size=512 disk_mebibytes=64 other='' allowed_duplicates=''
+table=gpt image_sector_size=512 first_mebibyte=1 sector_size=512 disk_mebibytes=64 other='' allowed_duplicates='' seed=''
 eval "$2"
 . "$1"
 
@@ -22,8 +22,9 @@ LAYOUT
 } >&2 || exit 1
 
 # These stand in for the installer and the machine.
-image='disk.img?sha256=0' disk=/dev/sda there=/dev/sda sectors=$((disk_mebibytes * 2048)) seed='' labels=CIDATA
+image='disk.img?sha256=0' disk=/dev/sda there=/dev/sda sectors=$((disk_mebibytes * 2048)) labels=CIDATA
 pieces() { cat disk.img; }
+seed_start() { echo $(($1 - 35 * 2048)); }
 decompress() { cat; }
 fail() { echo "$*" && exit 0; }
 again() { echo "$*" >&2 && exit 1; }
