@@ -13,6 +13,8 @@ use hyper_util::rt::TokioIo;
 use muster_client::outbound::{cause, crypto};
 use muster_model::{BmcCause, BmcProblem, Sha256, Turn, printable};
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
+use rustls::crypto::CryptoProvider;
+use rustls::crypto::ring::kx_group::{SECP256R1, SECP384R1, X25519};
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::{
     AlertDescription, CertificateError, ClientConfig, DigitallySignedStruct, SignatureScheme,
@@ -64,7 +66,7 @@ impl Link {
             );
             problem(BmcCause::Unreachable, why)
         };
-        let config = ClientConfig::builder_with_provider(Arc::new(crypto()))
+        let config = ClientConfig::builder_with_provider(Arc::new(crypto_with_fast_key_exchange()))
             .with_safe_default_protocol_versions();
         let config = config
             .map_err(|it| failed(&it))?
@@ -87,8 +89,10 @@ impl Link {
         let handshake = Builder::new()
             .title_case_headers(true)
             .handshake(TokioIo::new(stream));
-        let (sender, connection) = handshake.await.map_err(|it| failed(&it))?;
+        let (mut sender, connection) = handshake.await.map_err(|it| failed(&it))?;
         let task = tokio::spawn(connection).abort_handle();
+        // Wait now, so that a change does not wait after its permit was checked. The first request reports a failure.
+        let _ = sender.ready().await;
         let login = STANDARD_NO_PAD.encode(format!("{}:{}", target.user, target.password));
         Ok(Self {
             certificate,
@@ -137,6 +141,15 @@ impl Link {
 impl Drop for Link {
     fn drop(&mut self) {
         self.task.abort();
+    }
+}
+
+/// Offers the fastest key exchange first, because each poll is a new connection. rustls would begin with P-384, which
+/// takes milliseconds. BMCs in a FIPS mode may have no other.
+fn crypto_with_fast_key_exchange() -> CryptoProvider {
+    CryptoProvider {
+        kx_groups: vec![X25519, SECP256R1, SECP384R1],
+        ..crypto()
     }
 }
 

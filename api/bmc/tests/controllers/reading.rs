@@ -5,12 +5,13 @@ use std::sync::Arc;
 use muster_bmc::Target;
 use muster_bmc::order::Controller as _;
 use muster_model::Bmc;
-use rustls::ServerConfig;
+use rustls::server::Acceptor;
 use rustls::sign::{CertifiedKey, SingleCertAndKey};
+use rustls::{NamedGroup, ServerConfig};
 use serde_json::json;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpListener;
-use tokio_rustls::TlsAcceptor;
+use tokio_rustls::{LazyConfigAcceptor, TlsAcceptor};
 
 use crate::simulated::{ROOT, SYSTEM, SYSTEMS, Simulated, link};
 use crate::{Bench, serve};
@@ -145,6 +146,26 @@ async fn a_key_that_proves_nothing_is_named_with_the_way_out() {
     for words in ["at least 2048 bits", "ipmi://"] {
         assert!(problem.detail.contains(words), "{problem}");
     }
+}
+
+/// The simulated BMC of the other tests chooses P-384 in any case, so these cover a BMC that declines the first offer.
+#[tokio::test]
+async fn the_fastest_key_exchange_is_offered_first() {
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let target = target_at(&listener);
+    tokio::spawn(async move { target.offered_certificate().await });
+    let (stream, _) = listener.accept().await.unwrap();
+    let handshake = LazyConfigAcceptor::new(Acceptor::default(), stream)
+        .await
+        .unwrap();
+    assert_eq!(
+        handshake.client_hello().named_groups().unwrap(),
+        [
+            NamedGroup::X25519,
+            NamedGroup::secp256r1,
+            NamedGroup::secp384r1
+        ]
+    );
 }
 
 #[tokio::test]
