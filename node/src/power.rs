@@ -5,12 +5,16 @@
 
 mod orders;
 mod polls;
+mod worker_limit;
 
 use metrics::{counter, describe_counter};
 use muster_api::Shared;
 use muster_raft::Cluster;
 use muster_storage::State;
 use muster_storage::model::PowerPhase;
+use tokio::runtime::Handle;
+
+use worker_limit::WorkerLimit;
 
 const ORDERS: &str = "muster_power_orders_total";
 const POLLS: &str = "muster_bmc_polls_total";
@@ -35,7 +39,13 @@ pub fn describe() {
 
 /// Never ends.
 pub async fn run(app: Shared) {
-    tokio::join!(orders::run(&app.cluster), polls::run(&app));
+    // The limits are separate, so that a power action does not miss its turn behind a burst of polls.
+    let for_orders = WorkerLimit::third_of(&Handle::current());
+    let for_polls = WorkerLimit::third_of(&Handle::current());
+    tokio::join!(
+        orders::run(&app.cluster, &for_orders),
+        polls::run(&app, &for_polls)
+    );
 }
 
 fn is_in_charge(cluster: &Cluster) -> bool {

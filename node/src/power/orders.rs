@@ -19,6 +19,8 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
 use uuid::Uuid;
 
+use super::worker_limit::WorkerLimit;
+
 const TICK: Duration = Duration::from_millis(200);
 
 /// The most orders that a node works on at a time. Each has a socket.
@@ -37,7 +39,7 @@ const SUPERSEDED: Duration = Duration::from_secs(2);
 /// How often, and with which pause, a report is proposed.
 const REPORTS: (u32, Duration) = (10, Duration::from_secs(1));
 
-pub async fn run(cluster: &Cluster) {
+pub async fn run(cluster: &Cluster, limit: &WorkerLimit) {
     let (mut tasks, mut begun) = (JoinSet::new(), HashMap::new());
     loop {
         sleep(TICK).await;
@@ -52,10 +54,9 @@ pub async fn run(cluster: &Cluster) {
         let due =
             cluster.read(|state| due(state, now, age, WORKING_MAX.saturating_sub(begun.len())));
         for job in due {
-            begun.insert(
-                job.machine.uuid,
-                (Instant::now(), tasks.spawn(work(cluster.clone(), job))),
-            );
+            let machine = job.machine.uuid;
+            let task = tasks.spawn(limit.clone().run(work(cluster.clone(), job)));
+            begun.insert(machine, (Instant::now(), task));
         }
     }
 }

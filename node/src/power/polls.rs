@@ -15,6 +15,7 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
 use uuid::Uuid;
 
+use super::worker_limit::WorkerLimit;
 use firmware::FirmwarePolls;
 
 const TICK: Duration = Duration::from_secs(1);
@@ -38,7 +39,7 @@ struct Polled {
     answered: Option<Reading>,
 }
 
-pub async fn run(app: &Shared) {
+pub async fn run(app: &Shared, limit: &WorkerLimit) {
     let (mut polls, mut all) = (JoinSet::new(), HashMap::<Uuid, Polled>::new());
     let mut firmware = FirmwarePolls::default();
     loop {
@@ -57,7 +58,7 @@ pub async fn run(app: &Shared) {
                 .get(&machine)
                 .is_some_and(|polled| polled.answered.is_some())
             {
-                true if reading.problem.is_none() => firmware.start_if_due(app, machine),
+                true if reading.problem.is_none() => firmware.start_if_due(app, limit, machine),
                 true => {}
                 false => firmware.forget(machine),
             }
@@ -72,14 +73,14 @@ pub async fn run(app: &Shared) {
         let room = POLLS_MAX.0.saturating_sub(polls.len()).min(POLLS_MAX.1);
         for (machine, mut shortcuts) in app.cluster.read(|state| due(state, &mut all, room)) {
             let app = app.clone();
-            polls.spawn(async move {
+            polls.spawn(limit.clone().run(async move {
                 (
                     app.controllers
                         .read_with_health(&app.cluster, &machine, &mut shortcuts)
                         .await,
                     shortcuts,
                 )
-            });
+            }));
         }
     }
 }

@@ -12,6 +12,8 @@ use tokio::task::JoinSet;
 use tokio::time::Instant;
 use uuid::Uuid;
 
+use crate::power::worker_limit::WorkerLimit;
+
 const EVERY: Duration = Duration::from_secs(24 * 3600);
 const AFTER_FAILURE: Duration = Duration::from_secs(3600);
 
@@ -45,7 +47,7 @@ impl FirmwarePolls {
     }
 
     /// Call this when the BMC has just answered a poll.
-    pub fn start_if_due(&mut self, app: &Shared, machine: Uuid) {
+    pub fn start_if_due(&mut self, app: &Shared, limit: &WorkerLimit, machine: Uuid) {
         let Some((machine, order)) = app.cluster.read(|state| self.due(state, machine)) else {
             return;
         };
@@ -53,11 +55,11 @@ impl FirmwarePolls {
         self.last
             .insert(machine.uuid, LastRead { valid_until, order });
         let app = app.clone();
-        self.running.spawn(async move {
+        self.running.spawn(limit.clone().run(async move {
             app.controllers
                 .read_firmware(&app.cluster, &machine, WAIT)
                 .await
-        });
+        }));
     }
 
     fn due(&self, state: &State, machine: Uuid) -> Option<(Machine, Option<Revision>)> {
