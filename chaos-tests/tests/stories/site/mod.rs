@@ -10,10 +10,11 @@ mod server;
 use std::fs;
 use std::time::{Duration, Instant};
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Context, Result, anyhow, ensure};
 use muster_chaos::lab::cluster::Cluster;
 use muster_chaos::lab::controllers::{PASSWORD, USER};
 use muster_chaos::lab::{content, wait_until};
+use rustls::crypto::ring;
 use serde_json::Value;
 
 use self::floor::{Floor, SUBNET, Stage};
@@ -40,11 +41,23 @@ mod long {
     #[test]
     #[ignore = "needs the lab"]
     fn ten_thousand_machines_come_into_service_while_nodes_restart() -> anyhow::Result<()> {
+        super::use_fast_key_exchange()?;
         match std::env::var("MUSTER_SITE_MACHINES") {
             Ok(count) => super::site(count.parse()?),
             Err(_) => super::site(10_000),
         }
     }
+}
+
+/// Makes the simulated BMCs of this process accept X25519, as OpenSSL does. rustls would insist on P-384, and the one
+/// thread of 10,000 BMCs then falls so far behind that power actions time out. `power::load` covers P-384.
+fn use_fast_key_exchange() -> Result<()> {
+    #[allow(deprecated)] // Upstream prefers post-quantum algorithms, which need another C library.
+    let mut provider = ring::default_provider();
+    provider.kx_groups = vec![ring::kx_group::X25519];
+    provider
+        .install_default()
+        .map_err(|_| anyhow!("this test needs a process of its own; run it with `make test-long`"))
 }
 
 fn site(count: usize) -> Result<()> {
