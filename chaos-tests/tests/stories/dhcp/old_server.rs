@@ -116,6 +116,8 @@ impl<'a> Running<'a> {
             "root",
             "-U",
             "--immediate-mode",
+            // With the default length, the buffer has room for only eight packets in this mode.
+            "--snapshot-length=2048",
             "-i",
             "any",
             "-w",
