@@ -31,6 +31,8 @@ class SuiteRun:
         return [test for test, verdict in self.results.items() if not verdict.passed]
 
     def record(self, test: str, has_passed: bool, seconds: float) -> None:
+        # The earlier verdict of the whole suite stands only while none of its tests has run.
+        self.results.pop(WHOLE, None)
         self.results[test] = Verdict(self.suite.name, has_passed, self.commit, round(seconds), test)
         if self.known:
             self.known.add(self.suite, self.results[test])
@@ -42,7 +44,8 @@ class SuiteRun:
         kept = [self.results[test] for test in self.tests]
         failed = len(self.failed())
         if not failed:
-            whole = Verdict(self.suite.name, True, self.commit, sum(verdict.seconds for verdict in kept), WHOLE)
+            seconds = sum(verdict.seconds for verdict in kept)
+            whole = self.results.get(WHOLE) or Verdict(self.suite.name, True, self.commit, seconds, WHOLE)
             kept = [whole, *kept] if self.suite.long else [whole]
         if self.known:
             self.known.replace(self.suite, kept)

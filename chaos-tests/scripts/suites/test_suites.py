@@ -131,6 +131,19 @@ class Suites(unittest.TestCase):
                 run.record(test, True, 1)
             self.assertEqual("long" in self.due(), is_due)
 
+    def test_a_suite_keeps_its_commit_until_one_of_its_tests_runs(self) -> None:
+        self.enterContext(contextlib.redirect_stdout(io.StringIO()))
+        suite = self.plan.suite("long")
+        earlier = history.head()
+        self.known.add(suite, Verdict("long", True, earlier, 1, "boot"))
+        self.commit({"docs/b.md": "changed"})
+        for tests, commit in [({"boot"}, earlier), ({"boot", "site"}, history.head())]:
+            run = SuiteRun(suite, self.known, Judge(self.plan).passed(suite, self.known))
+            run.begin(tests)
+            for test in run.left():
+                run.record(test, True, 1)
+            self.assertIn(f"passed on {commit}", Judge(self.plan).describe(suite, self.known))
+
     def test_the_gate_has_the_cheap_tests_and_the_stories_that_it_names(self) -> None:
         tests = [*TESTS, "program long::a", "stories cluster::restart::long::a"]
         chosen = [test for test in tests if self.plan.is_in_gate(test, "test")]
