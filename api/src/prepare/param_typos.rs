@@ -97,13 +97,12 @@ impl<'a> ParamTypos<'a> {
             return None;
         }
         let declared = self.state.declared().map(|param| &param.name);
-        let visible = declared.filter(|known| {
+        let is_similar = |known: &&String| is_misspelling(name, known);
+        let visible = declared.filter(is_similar).find(|known| {
             self.rights
                 .sees(&Target::named(ObjectKind::Param, known.as_str()))
         });
-        let meant = visible
-            .chain(BUILT_IN.iter())
-            .find(|known| is_misspelling(name, known))?;
+        let meant = visible.or_else(|| BUILT_IN.iter().find(is_similar))?;
         (!self.is_used(name)).then_some(meant)
     }
 

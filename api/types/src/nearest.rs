@@ -28,19 +28,32 @@ pub fn nearest<T: AsRef<str> + Ord>(name: &str, known: impl IntoIterator<Item = 
 /// another digit is none.
 pub fn is_misspelling(name: &str, known: &str) -> bool {
     const SLIP_FROM_LENGTH: usize = 6;
-    let letters = |text: &str| text.to_lowercase().replace(['-', '_', '.'], "");
-    if name == known || name.len() > COMPARED_MAX {
+    if name == known || name.len() > COMPARED_MAX || differ_clearly(name, known) {
         return false;
     }
-    let (typed, meant) = (letters(name), letters(known));
+    let [typed, meant] = [name, known].map(|text| String::from_iter(letters(text)));
     let without_digits = |text: &str| text.replace(|letter: char| letter.is_ascii_digit(), "");
     let has_one_slip = || {
         meant.len() >= SLIP_FROM_LENGTH
-            && typed.len().abs_diff(meant.len()) <= 1
             && strsim::damerau_levenshtein(&typed, &meant) == 1
             && without_digits(&typed) != without_digits(&meant)
     };
     typed == meant || has_one_slip()
+}
+
+/// Whether two names differ at both ends, or in length by more than one character. This rules out most pairs without
+/// allocating: a write compares each undeclared param with all known ones.
+fn differ_clearly(name: &str, known: &str) -> bool {
+    let starts_differ = letters(name).next() != letters(known).next();
+    let ends_differ = letters(name).next_back() != letters(known).next_back();
+    (starts_differ && ends_differ) || letters(name).count().abs_diff(letters(known).count()) > 1
+}
+
+/// The characters of a name in lower case, without separators.
+fn letters(name: &str) -> impl DoubleEndedIterator<Item = char> {
+    name.chars()
+        .filter(|character| !matches!(character, '-' | '_' | '.'))
+        .map(|character| character.to_ascii_lowercase())
 }
 
 /// The names that differ by one character that is swapped, left out, added or replaced. None for a name that is too
