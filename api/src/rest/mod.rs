@@ -106,27 +106,26 @@ fn handlers() -> Handlers {
 }
 
 /// Everything that a node in a cluster serves.
+///
+/// A request passes the layers of a tuple from first to last. Add a new layer to a tuple: each call of `layer` boxes
+/// the routes once more, and every layer clones all the boxes below it for each request.
 pub fn router(app: Shared) -> Router {
     let handlers = handlers();
-    let v1 = handlers
-        .router(&app, |it| it.is_versioned)
-        .layer(middleware::from_fn(write::in_use::tell))
-        .layer(middleware::from_fn(layers::old_clients::adapt))
-        .layer(middleware::from_fn(conditions::reads))
-        .layer(middleware::from_fn(layers::idempotency))
-        .layer(middleware::from_fn_with_state(
-            app.clone(),
-            layers::consistency,
-        ));
+    let v1 = handlers.router(&app, |it| it.is_versioned).layer((
+        middleware::from_fn_with_state(app.clone(), layers::consistency),
+        middleware::from_fn(layers::idempotency),
+        middleware::from_fn(conditions::reads),
+        middleware::from_fn(layers::old_clients::adapt),
+        middleware::from_fn(write::in_use::tell),
+    ));
     let guarded = handlers
         .router(&app, |it| !it.is_versioned && it.needs != Needs::Nothing)
         .nest(ROOT, v1)
         .fallback(admit::no_such_path)
         .method_not_allowed_fallback(admit::no_such_method)
-        .layer(middleware::from_fn(admit::admit))
-        .layer(middleware::from_fn_with_state(
-            app.clone(),
-            authenticate::authenticate,
+        .layer((
+            middleware::from_fn_with_state(app.clone(), authenticate::authenticate),
+            middleware::from_fn(admit::admit),
         ));
     let signing_on = handlers.router(&app, |it| subject(&it.path) == "sign-on");
     handlers
@@ -136,10 +135,9 @@ pub fn router(app: Shared) -> Router {
         .merge(sign_on::limited(signing_on, app.clone()))
         .merge(page::files())
         .merge(guarded)
-        .layer(middleware::from_fn(pace::keep))
-        .layer(middleware::from_fn_with_state(
-            app.clone(),
-            layers::describe,
+        .layer((
+            middleware::from_fn_with_state(app.clone(), layers::describe),
+            middleware::from_fn(pace::keep),
         ))
         .with_state(app)
 }
