@@ -51,7 +51,7 @@
             With the .deb or the RPM, run one of these on {next}. It drains the node, restarts it, and waits until it is
             ready.
           </p>
-          <Command text="apt install ./muster_{to}_amd64.deb" />
+          <Command text="apt install ./muster_{to}-1_amd64.deb" />
           <Command text="dnf install ./muster-{to}-1.x86_64.rpm" />
           <p>Without the package, drain the node first. Then replace its binary and start it again.</p>
           {#if isAdmin && !under_way && !not_now.length}
