@@ -23,6 +23,7 @@
 //!    Shutdowns, BIOS settings, firmware updates and virtual media.
 //!    IPv6 subnets, and the IPv6 addresses of nodes and machines.
 //!    Headers of webhooks.
+//! 8. The schema of the next release. Changed rules and new names begin with it.
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -35,7 +36,7 @@ mod needs;
 pub use needs::needs;
 
 /// The newest schema that this binary supports.
-pub const CURRENT: u16 = 7;
+pub const CURRENT: u16 = 8;
 
 /// The oldest schema that this binary supports. Clusters with an older one have to be upgraded in several steps.
 pub const OLDEST: u16 = 1;
