@@ -9,6 +9,8 @@ pub struct Case {
     pub if_match: Option<u64>,
     /// The user who sends it, and how they logged in. Without one it is `admin`, as before schema 4.
     pub by: Option<(&'static str, Value)>,
+    /// The machines for which it overrides the setting `protect_in_use`.
+    pub overridden: Vec<String>,
     pub command: Value,
 }
 
@@ -17,6 +19,7 @@ pub fn case(after: u64, command: Value) -> Case {
         after,
         if_match: None,
         by: None,
+        overridden: Vec::new(),
         command,
     }
 }

@@ -10,6 +10,7 @@ pub mod chance;
 mod schema_4;
 mod schema_5;
 mod schema_6;
+mod schema_7;
 
 use std::fmt::Write as _;
 
@@ -69,7 +70,7 @@ fn run(cases: Vec<Case>, mut show: impl FnMut(usize, &Entry, String)) -> State {
             actor: Actor(actor.into()),
             origin: from_value(origin).unwrap(),
             if_match: case.if_match.map(Revision),
-            overridden: Vec::new(),
+            overridden: from_value(case.overridden.into()).unwrap(),
             remember: None,
             command: command.unwrap_or_else(|why| panic!("entry {number}: {why}")),
         }];
@@ -91,7 +92,7 @@ fn results_with_costs(cases: Vec<Case>, stride: usize) -> String {
     told + &for_each_budget("spent", |budget| state.spent(budget))
 }
 
-/// A line with a number for each budget of schema 6.
+/// A line with a number for each budget of schemas 6 and 7.
 fn for_each_budget(title: &str, number: impl Fn(Budget) -> u64) -> String {
     let numbers = schema_6::BUDGETS.map(|budget| number(budget).to_string());
     format!("{title} {}\n", numbers.join(" "))
@@ -215,4 +216,22 @@ fn up_to_schema_6_every_rule_is_that_of_0_5_0() {
         told += &results_with_costs(schema_6::mixed(seed, 1500), STRIDE);
     }
     check("0.5.0", 6, schema_6::upgrade, &told);
+}
+
+#[test]
+fn up_to_schema_7_every_rule_is_that_of_0_6_0() {
+    let mut told = for_each_budget("sizes", Budget::size);
+    told += &results_with_costs(founded_with(7, cases::cases()), 10);
+    let log = schema_4::mixed(with_small_templates(chance::log(7, 1100)));
+    told += &results_with_costs(founded_with(7, log), STRIDE);
+    for scene in schema_7::older_scenes() {
+        told += &results_with_costs(scene, 10);
+    }
+    for scene in schema_7::scenes() {
+        told += &results_with_costs(scene, 1);
+    }
+    for seed in [4, 5, 6] {
+        told += &results_with_costs(schema_7::mixed(seed, 1200), STRIDE);
+    }
+    check("0.6.0", 7, schema_7::upgrade, &told);
 }

@@ -1,6 +1,6 @@
 //! What nodes and agents read from the state before they propose. A log has a blank in its place.
 
-use muster_model::State;
+use muster_model::{ObjectKind, State};
 use serde_json::{Value, json};
 use uuid::Uuid;
 
@@ -24,6 +24,10 @@ pub const POWER_ORDER: &str = "<power order>";
 pub const TURN: &str = "<turn>";
 /// The present attempt of its install.
 pub const ATTEMPT: &str = "<attempt>";
+/// The revision of the machine.
+pub const REVISION: &str = "<revision>";
+/// The id of the first node. A restore gives it a new one.
+pub const NODE: &str = "<node>";
 /// The time of the cluster.
 pub const NOW: &str = "<now>";
 pub const AN_HOUR_AGO: &str = "<an hour ago>";
@@ -62,6 +66,11 @@ fn read(state: &State, machine: Uuid, blank: &str) -> Option<Value> {
         TURN => json!(power.and_then(|it| it.turn).map(|it| it.id)),
         ATTEMPT => json!({"order": install.map_or(0, |it| it.order.0),
             "number": install.map_or(0, |it| it.attempt)}),
+        REVISION => {
+            let name = &state.machine_with_uuid(machine)?.name;
+            json!(state.object(ObjectKind::Machine, name)?.revision)
+        }
+        NODE => json!(state.members().next()?.id),
         NOW => json!(state.time()),
         AN_HOUR_AGO => json!(state.time().0 - HOUR * 1000),
         IN_AN_HOUR => json!(state.time().plus_secs(HOUR)),

@@ -45,6 +45,14 @@ impl Log {
         self.after(HOUR, json!("expire"));
     }
 
+    /// Adds a command that overrides the protection of these machines. Since schema 7.
+    pub fn overriding(&mut self, machines: &[u8], command: Value) {
+        self.0.push(Case {
+            overridden: jobs::uuids(machines),
+            ..case(1, command)
+        });
+    }
+
     /// Adds a command of a user who has signed on.
     pub fn by(&mut self, user: &'static str, command: Value) {
         let origin = json!({"proof": "password", "node": "n1", "address": "10.77.0.9"});

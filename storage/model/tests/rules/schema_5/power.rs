@@ -33,7 +33,7 @@ pub fn forget(machine: u8) -> Value {
 }
 
 /// The node that has the turn, if any has.
-fn holder(machine: u8) -> Value {
+pub fn holder(machine: u8) -> Value {
     json!({"machine": uuid(machine), "order": POWER_ORDER, "node": 1, "turn": TURN})
 }
 

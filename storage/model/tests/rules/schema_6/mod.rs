@@ -3,11 +3,11 @@
 //! The scenes also hold what is surprising or wrong in 0.5.0: a correction must leave schema 6 as it is.
 
 mod chance;
-mod claims;
-mod jobs;
+pub mod claims;
+pub mod jobs;
 mod limits;
 mod network;
-mod rights;
+pub mod rights;
 
 pub use chance::mixed;
 pub use limits::{BUDGETS, many_strangers};
@@ -18,6 +18,17 @@ use super::cases::{Case, delete, put};
 use super::founded_with;
 use super::schema_5::jobs::{order, steer, workflow};
 use super::schema_5::{self, Log, Scene, agents, node, sealed, with};
+
+/// The scenes of [`upgrade`].
+pub const AFTER_THE_UPGRADE: &[Scene] = &[
+    journal,
+    rights::hosts,
+    network::reservations,
+    jobs::conditions,
+    jobs::delegates,
+    jobs::commands,
+    claims::claims_and_releases,
+];
 
 /// A cluster of schema 5 that is raised to 6, and is then sent every new command.
 pub fn upgrade() -> Vec<Case> {
@@ -54,16 +65,7 @@ pub fn upgrade() -> Vec<Case> {
         agents::report(3, json!({})),
     ]);
     log.send([1, 3].into_iter().flat_map(agents::succeeds));
-    let scenes = [
-        journal,
-        rights::hosts,
-        network::reservations,
-        jobs::conditions,
-        jobs::delegates,
-        jobs::commands,
-        claims::claims_and_releases,
-    ];
-    for scene in scenes {
+    for scene in AFTER_THE_UPGRADE {
         scene(&mut log);
     }
     log.0
@@ -103,7 +105,8 @@ pub fn scenes_of_schema_5() -> impl Iterator<Item = Vec<Case>> {
     scenes.map(alone)
 }
 
-fn alone(scene: &Scene) -> Vec<Case> {
+/// A scene in a new cluster of schema 6.
+pub fn alone(scene: &Scene) -> Vec<Case> {
     let mut log = schema_5::founded();
     scene(&mut log);
     founded_with(6, log.0)
