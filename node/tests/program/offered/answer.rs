@@ -59,6 +59,7 @@ const BY_CHANCE: &[&str] = &[
     "head",
     "host",
     "id",
+    "ipv6",
     "last",
     "last_used_at",
     "login",

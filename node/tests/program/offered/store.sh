@@ -205,6 +205,43 @@ SITE
     echo '#cloud-config' | call machines claim --pool lab --holder ci --count 2 --user-data-file - --param color=blue
     call machines release p2 --yes
 fi
+if since 0.6.0; then
+    ip addr add 2001:db8:88::1/64 dev srv nodad
+    call apply -f - <<'SITE'
+- {kind: subnet6, name: leases, description: For tests, cidr: "2001:db8:88::/64", mode: known-only, lease_secs: 600,
+   dns_servers: ["2001:db8:88::53"], domain_name: lab.test, loaders: {uefi-x64: lab/vmlinuz}}
+- {kind: subnet6, name: far, cidr: "2001:db8:79::/64", mode: "off", service_address: "2001:db8:79::10",
+   router_advertisement: true, discovery: true}
+- {kind: subnet, name: switches, cidr: 10.80.0.0/24, mode: "off", options: {"150": 10.80.0.9}, always_send: ["150"],
+   port_takeover: true, exact_boot_data: true, classes: [{name: http, match: {ipxe_features: [19]}, lease_secs: 600}]}
+- {kind: bootenv, name: silent, kernel: lab/vmlinuz, installs: true, files: [{path: config, template: preseed.cfg}],
+   final_file: config, named_initrds: [{name: extra.gz, source: artifact, path: lab/initrd.img}]}
+- {kind: param, name: member, purpose: {text: a member of, labels: [role], params: [made], workflows: [service]}}
+- {kind: task, name: join, script: "true", keeps: [made], profile: cluster, locks_profile: true}
+- {kind: workflow, name: service, steps: [{firmware: {artifact: lab/vmlinuz, component: bios, version: "2"}},
+    {power: shutdown, on: "rack=r[1-2]"}]}
+- {kind: pool, name: short, release_workflow: clean, claim_params: [color], claim_ttl_secs: 3600}
+- {kind: role, name: service, rules: [{verbs: [console, firmware], kinds: [machines]}]}
+- {kind: machine, name: b1, macs: ["52:54:00:00:00:41"], params: {member: prod, bios-settings: {Sriov: true}},
+   bmc: {address: "52:54:00:00:01:41", protocol: redfish, user: root, password: correct horse, ssh: {vendor: dell, port: 22,
+     host_key: ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAcHBwcHBwcHBwcHBwcHBwcHBwcHBwcHBwcHBwcHBwcH}}}
+- {kind: machine, name: b2, macs: ["52:54:00:00:00:42"], params: {password: hush}}
+- {kind: machine, name: b3, macs: ["52:54:00:00:00:43"]}
+SITE
+    call webhooks create -f - <<<'{name: ci, url: "https://hooks.invalid/", events: [install.failed],
+        secret: correct horse battery staple, headers: {Authorization: Bearer hush}}'
+    timeout 60 dhclient -6 -1 -D LL -cf /dev/null -sf /bin/true -lf "$work/leases6" -pf "$work/pid6" cli
+    call machines rename b2 renamed
+    kill "$(cat "$work/pid6")"
+    call machines offer b3 --pool short --yes
+    call machines delete b3 --yes
+    # No claim has an expiry: the latest one would change the record within a year.
+    call users add ann --roles lab-user --robot
+    call machines transfer --holder ci --to ann --yes
+    call settings patch cluster --patch '{protect_in_use: true, record_consoles: true, tftp_mtu: 1420}'
+    call machines firmware update b1 --artifact lab/vmlinuz --component bios --to 2 --override-in-use b1 --no-wait --yes
+    call machines wait b1 --for power.order.phase=failed --timeout 30s
+fi
 if since 0.4.0; then
     call run hello w2 --tolerate 1
     step 22 '"done": false, "message": "exit code 1", "log": "bm8K"'
@@ -213,6 +250,7 @@ printf 'correct horse\n' >"$work/passphrase"
 call backup "$work/backup" --passphrase-file "$work/passphrase"
 kill %1
 wait %1 || true
-rm -f "$work/data/muster.sock"
+# The text logs of RocksDB have paths of this host.
+rm -f "$work/data/muster.sock" "$work"/data/*/LOG
 tar -C "$work" --sort=name -czf "$PWD/$version/stored.tar.gz" data backup
 ls -l "$version/stored.tar.gz"

@@ -74,6 +74,10 @@ const READ: &[&str] = &[
     "machines/p1/secrets",
     "profile-secrets/cluster",
     "zones/far.test/names",
+    "subnets6",
+    "marks",
+    "machines/b1/power",
+    "machines/renamed/secrets",
 ];
 
 /// A node on a directory, the port of its API, and what it reads, without what the node adds.
