@@ -296,29 +296,34 @@ fn with_the_last_release_an_export_replaces_no_password() {
     Operator::of(&site.dir)
         .apply("{kind: profile, name: p, params: {proxy: 'http://ana:hush@proxy'}}");
     user.done("--data-dir a export out");
-    user.check("--data-dir a apply -f out", 1, "Upgrade all nodes first");
+    user.done("--data-dir a apply -f out");
     user.check("--data-dir a profiles get p", 0, "ana:hush@");
 }
 
 #[test]
 #[ignore = "needs the lab"]
-fn with_the_last_release_as_node_ipv6_waits_for_the_upgrade() {
+fn with_the_last_release_as_node_a_site_is_read() {
     let user = Workstation::new();
-    let mut site = user.old_site("a");
+    let _site = user.old_site("a");
     let check = |line: &str, code, part| user.check(&format!("--data-dir a {line}"), code, part);
     check("status", 0, "muster init");
     check("machines list", 0, "a-1");
     check("export out", 0, "exported");
-    check("subnets6 list", 3, "does not exist");
+    check("subnets6 list", 0, "");
     check("support bundle bundle.tar.gz", 0, "");
     let problems = user
         .program("tar")
         .args(["-xzOf", "bundle.tar.gz", "--wildcards", "*/problems.txt"])
         .output();
     assert_eq!(said(&problems.unwrap()), "");
+}
 
-    assert_eq!(site.node.take().unwrap().stop(), 0);
-    let _upgraded = started(&mut serve(&site.dir), &site.dir);
+#[test]
+fn ipv6_waits_until_an_upgrade_from_0_5_0_is_finalized() {
+    let user = Workstation::new();
+    stored::unpack("0.5.0", &user.path(""));
+    let _node = started(&mut serve(&user.path("data")), &user.path("data"));
+    let check = |line: &str, code, part| user.check(&format!("--data-dir data {line}"), code, part);
     fs::write(
         user.path("six.yaml"),
         "{kind: subnet6, name: six, cidr: '2001:db8:77::/64'}",
@@ -328,7 +333,7 @@ fn with_the_last_release_as_node_ipv6_waits_for_the_upgrade() {
         check(line, 4, "muster cluster finalize");
     }
     until("the upgrade to be finalized", || {
-        let finalized = user.command("--data-dir a cluster finalize").output();
+        let finalized = user.command("--data-dir data cluster finalize").output();
         finalized.unwrap().status.success()
     });
     check("apply -f six.yaml", 0, "six");
@@ -368,9 +373,9 @@ fn with_the_last_release_as_client_a_site_with_ipv6_is_read() {
         ("export", "kind: subnet\n"),
         ("diff -f site.yaml", ""),
         ("apply -f site.yaml --prune --yes", "kept"),
-        // Its export lacks the IPv6 subnet, which must stay because a machine needs it.
         ("export out", "exported"),
-        ("apply -f out --prune --yes", "kept"),
+        ("apply -f out --prune --yes", ""),
+        ("subnets6 list", "six"),
     ] {
         let output = user
             .old_program()
