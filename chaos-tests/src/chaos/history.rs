@@ -27,6 +27,13 @@ pub enum Record {
     Gaps(Gaps),
     /// A node was asked whether it is ready.
     Readiness(Readiness),
+    /// A write of the writer of a node was acknowledged.
+    Written {
+        /// When.
+        at: u64,
+        /// Through which node.
+        node: String,
+    },
 }
 
 /// What a load balancer and an operator see of a node at one moment.

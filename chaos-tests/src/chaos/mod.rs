@@ -1,12 +1,14 @@
 //! Chaos: real nodes under mixed load and random faults from a seed. Afterwards the history of all clients is checked.
 //!
 //! [`plan`] chooses the faults and [`nemesis`] injects them into a [`site`]. [`objects`], [`leases`], [`boots`],
-//! [`power`] and [`readiness`] are the clients: they find nodes by [`endpoints`] and record a [`history`]. [`check`]
+//! [`power`], [`uploads`], [`writers`] and [`readiness`]
+//! are the clients: they find nodes by [`endpoints`] and record a [`history`]. [`check`]
 //! finds violations for the [`report`].
 
 pub mod boots;
 pub mod check;
 pub mod endpoints;
+pub mod hardware;
 pub mod history;
 pub mod leases;
 pub mod nemesis;
@@ -16,6 +18,8 @@ pub mod power;
 pub mod readiness;
 pub mod report;
 pub mod site;
+pub mod uploads;
+pub mod writers;
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -57,6 +61,8 @@ pub struct Options {
     pub seed: u64,
     /// Nodes of the cluster.
     pub nodes: u8,
+    /// Whether the nodes get slow [`hardware`] by the seed.
+    pub is_slow: bool,
     /// The faults.
     pub steps: Vec<Step>,
     /// The other binary, to which nodes are upgraded and from which they are rolled back.
@@ -75,11 +81,15 @@ pub fn run(options: &Options) -> Result<Report> {
     if let Some(other) = &options.other {
         versions.push(version(other)?);
     }
-    let mut site = Site::found(options.nodes, options.other.clone())?;
+    let mut site = Site::found(
+        options.nodes,
+        options.other.clone(),
+        options.is_slow.then_some(options.seed),
+    )?;
     let history = History::default();
     let worked = work(&mut site, options, &history);
     let checked = worked.and_then(|last| {
-        let mut violations = Vec::new();
+        let mut violations = uploads::violations(&site, options.steps.len());
         let digests = same_state(&site, &mut violations)?;
         let parts = Parts::of(history.all());
         violations.extend(check::violations(&parts, Some(&last)));
@@ -143,6 +153,11 @@ fn work(site: &mut Site, options: &Options, history: &History) -> Result<Last> {
         });
         scope.spawn(|| readiness::watch(&endpoints, history, &over));
         let (over, objects, boots) = (&over, &objects, &boots);
+        // While a node is replaced, there is one more member.
+        for position in 0..=usize::from(options.nodes) {
+            let endpoints = &endpoints;
+            scope.spawn(move || writers::run(position, endpoints, history, over));
+        }
         let boots = scope.spawn(move || boots.run(over));
         let mut clients: Vec<_> = (0..API_CLIENTS)
             .map(|number| scope.spawn(move || objects.run(number, seed ^ number, over)))
@@ -150,7 +165,9 @@ fn work(site: &mut Site, options: &Options, history: &History) -> Result<Last> {
         for (number, leases) in (1000..).zip(&leases) {
             clients.push(scope.spawn(move || leases.run(seed ^ number, over)));
         }
-        let done = steps.iter().try_for_each(|step| {
+        let done = steps.iter().enumerate().try_for_each(|(number, step)| {
+            thread::sleep(step.rest);
+            uploads::upload(site, number)?;
             let mut strike = || nemesis::run_step(site, step, history);
             let Some(clients) = &one_address else {
                 return strike();

@@ -55,10 +55,17 @@ enum Repair {
 
 /// Runs one step, waits for the cluster to recover, and records the fault.
 pub fn run_step(site: &mut Site, step: &Step, history: &History) -> Result<()> {
-    thread::sleep(step.rest);
     let size = u8::try_from(site.members().len())?;
     let start = history.now();
-    let struck = inject(site, &step.blow).with_context(|| format!("{step}"))?;
+    let beside = step
+        .beside
+        .as_ref()
+        .map(|fault| inject(site, fault))
+        .transpose()?;
+    let mut struck = inject(site, &step.blow).with_context(|| format!("{step}"))?;
+    if let Some(beside) = &beside {
+        struck.what = format!("{}, and {}", struck.what, beside.what);
+    }
     let in_force = history.now();
     eprintln!("{:7.1} s: {}", start as f64 / 1e6, struck.what);
     thread::sleep(step.lasts);
@@ -69,6 +76,7 @@ pub fn run_step(site: &mut Site, step: &Step, history: &History) -> Result<()> {
         troubles.push(format!("ended by themselves: {}", crashed.join("; ")));
     }
     undo(site, struck.repair)?;
+    beside.map_or(Ok(()), |beside| undo(site, beside.repair))?;
     let whole = site.settle();
     // Nodes that ended meanwhile or failed to start.
     let ended = site.ended()?;

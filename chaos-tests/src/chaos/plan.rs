@@ -82,6 +82,8 @@ pub struct Step {
     pub rest: Duration,
     /// The fault.
     pub blow: FaultSpec,
+    /// A second fault at the same time, on a node that has to go on working.
+    pub beside: Option<FaultSpec>,
     /// How long it lasts.
     pub lasts: Duration,
 }
@@ -123,7 +125,28 @@ pub fn plan(wanted: &Wanted) -> Vec<Step> {
         }
         steps.push(step);
     }
+    for step in &mut steps {
+        step.beside =
+            second_fault(&step.blow, &mut rng).filter(|fault| wanted.kinds.contains(&fault.kind));
+    }
     steps
+}
+
+/// One in three faults of a process or a link comes with a stalling disk or a wrong clock on another node.
+fn second_fault(first: &FaultSpec, rng: &mut StdRng) -> Option<FaultSpec> {
+    use Kind::{BlockedPort, Cut, Kill, Mtu, OneWay, Partial, Pause, Split};
+    let spares_disks = matches!(
+        first.kind,
+        Kill | Pause | Split | Partial | OneWay | Cut | Mtu | BlockedPort
+    );
+    let others = [Target::Leader, Target::Follower(0), Target::Follower(1)];
+    let who = others.into_iter().find(|who| !first.who.contains(who))?;
+    (spares_disks && rng.random_ratio(1, 3)).then(|| FaultSpec {
+        kind: [Kind::DiskSlow, Kind::Clock][rng.random_range(0..2)],
+        who: vec![who],
+        way: 0,
+        jump: jump(rng),
+    })
 }
 
 fn step(kind: Kind, nodes: u8, rng: &mut StdRng) -> Step {
@@ -173,6 +196,7 @@ fn step(kind: Kind, nodes: u8, rng: &mut StdRng) -> Step {
             way: rng.random_range(0..12),
             jump: jump(rng),
         },
+        beside: None,
         lasts,
     }
 }

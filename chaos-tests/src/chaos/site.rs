@@ -8,10 +8,13 @@ use std::time::Duration;
 use anyhow::{Context, Result, ensure};
 
 use super::endpoints::Endpoints;
+use super::hardware::Hardware;
 use super::plan::Target;
 use crate::clients::fleet;
 use crate::faults::clock::WallClock;
 use crate::faults::disk::Disk;
+use crate::faults::slow_disk::SlowDisk;
+use crate::faults::slow_link::SlowLink;
 use crate::lab::cluster::Cluster;
 use crate::lab::node::{Node, binary};
 use crate::lab::{Lab, wait_until};
@@ -31,6 +34,9 @@ pub struct Site {
     disks: Vec<Option<Disk>>,
     /// The wall clock of each node.
     clocks: Vec<WallClock>,
+    /// The seed of the hardware, if the site is slow.
+    slow_seed: Option<u64>,
+    slow_links: Vec<SlowLink>,
     /// Nodes that belong to the cluster.
     members: Vec<usize>,
     /// The members, as clients see them.
@@ -42,11 +48,13 @@ pub struct Site {
 
 impl Site {
     /// Founds a cluster of `size` nodes.
-    pub fn found(size: u8, other: Option<PathBuf>) -> Result<Self> {
+    pub fn found(size: u8, other: Option<PathBuf>, slow_seed: Option<u64>) -> Result<Self> {
         let mut site = Self {
             cluster: Cluster::empty(Lab::new()?),
             disks: Vec::new(),
             clocks: Vec::new(),
+            slow_seed,
+            slow_links: Vec::new(),
             members: Vec::new(),
             endpoints: Arc::default(),
             other,
@@ -79,9 +87,21 @@ impl Site {
         ensure!(self.disks.len() == index, "nodes are added in order");
         self.disks.push(Some(disk));
         self.on_other.push(false);
+        let mut environment = clock.environment();
+        if let Some(hardware) = self.slow_seed.map(|seed| Hardware::draw(seed, index)) {
+            eprintln!("{} has {hardware}", node.name());
+            let disk = SlowDisk::of(node.host())?;
+            disk.set(hardware.sync)?;
+            environment = disk.environment(environment);
+            self.slow_links.push(SlowLink::new(
+                node.host(),
+                hardware.round_trip,
+                hardware.megabits,
+            )?);
+        }
         self.cluster
             .node_mut(index)
-            .set_program(&binary()?, &clock.environment());
+            .set_program(&binary()?, &environment);
         self.clocks.push(clock);
         Ok(())
     }
@@ -247,10 +267,9 @@ impl Site {
             true => (other, "the other binary"),
             false => (binary()?, "the first binary"),
         };
-        let environment = self.clock(index)?.environment();
         self.node(index).stop(TIMEOUT)?;
-        let node = self.cluster.node_mut(index);
-        node.set_program(&program, &environment);
+        let node = self.node(index);
+        node.set_binary(&program);
         node.start()?;
         Ok(name.to_owned())
     }

@@ -4,3 +4,5 @@ pub mod clock;
 pub mod disk;
 pub mod network;
 pub mod outage;
+pub mod slow_disk;
+pub mod slow_link;

@@ -80,6 +80,13 @@ pub fn block_port(host: &Host, port: u16) -> Result<Fault> {
     Fault::new(host.lab(), &[rule])
 }
 
+/// Drops what `from` asks of `host` by TFTP or HTTP boot, or what anybody asks.
+pub fn block_boot_ports(host: &Host, from: Option<&Host>) -> Result<Fault> {
+    let from = from.map_or_else(String::new, |from| format!("iifname {}", from.name()));
+    let rule = |port| format!("{from} oifname {} {port} drop", host.name());
+    Fault::new(host.lab(), &["udp dport 69", "tcp dport 8091"].map(rule))
+}
+
 /// Lets only so many further bytes of HTTPS reach `host`, so that a long answer breaks off.
 pub fn cut_answers(host: &Host, after_bytes: u32) -> Result<Fault> {
     let rule = format!(

@@ -21,6 +21,9 @@ pub struct Flags {
     /// The same seed makes the same plan
     #[arg(long, default_value_t = 1)]
     seed: u64,
+    /// Whether disks and links are slow, each by the seed; by default they are if the seed is a multiple of 3
+    #[arg(long, value_name = "BOOL")]
+    slow_site: Option<bool>,
     /// Where the report goes, and after a violation the plan, history and logs
     #[arg(long, value_name = "DIR", default_value = "target/chaos")]
     report: PathBuf,
@@ -61,6 +64,7 @@ pub fn run(flags: &Flags) -> Result<bool> {
     let report = chaos::run(&Options {
         seed: flags.seed,
         nodes: flags.nodes,
+        is_slow: flags.slow_site.unwrap_or(flags.seed.is_multiple_of(3)),
         steps,
         other: flags.other_binary.clone(),
         service_address: flags.service_address,

@@ -31,6 +31,8 @@ pub enum Rule {
     OneOwner,
     /// An acknowledged lease stays until it ends or is released.
     LeaseKept,
+    /// An acknowledged artifact stays, and every member serves it.
+    ArtifactKept,
     /// What clients saw of each object can have happened in one order.
     Linearizable,
     /// A read shows all that was acknowledged before it began.
@@ -77,6 +79,8 @@ pub struct Parts {
     pub gaps: Vec<Gaps>,
     /// In the order in which they were seen.
     pub readiness: Vec<Readiness>,
+    /// When the writes of the writers of all nodes were acknowledged.
+    pub written: Vec<u64>,
 }
 
 impl Parts {
@@ -92,6 +96,7 @@ impl Parts {
                 Record::Fault(fault) => parts.faults.push(fault),
                 Record::Gaps(gaps) => parts.gaps.push(gaps),
                 Record::Readiness(readiness) => parts.readiness.push(readiness),
+                Record::Written { at, .. } => parts.written.push(at),
             }
         }
         parts.calls.sort_by_key(|call| call.start);

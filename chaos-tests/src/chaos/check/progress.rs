@@ -22,6 +22,7 @@ pub fn writes_resume(parts: &Parts) -> Vec<Violation> {
         |call: &&Call| call.told == Told::Done && !matches!(call.action, Action::Read(_));
     let writes = parts.calls.iter().filter(is_acknowledged_write);
     let mut acknowledged: Vec<u64> = writes.map(|call| call.end).collect();
+    acknowledged.extend(&parts.written);
     acknowledged.sort_unstable();
     let mut violations = Vec::new();
     for fault in parts.faults.iter().filter(|fault| fault.majority_works) {

@@ -331,3 +331,16 @@ fn a_power_order_is_done_once_or_not_claimed() {
         assert_eq!(broken(vec![switch]), expected, "{action} {phase:?} {done}");
     }
 }
+
+#[test]
+fn the_writer_of_a_working_node_shows_that_writes_go_on() {
+    let written = |second| Record::Written {
+        at: second * SECOND,
+        node: "n2".to_owned(),
+    };
+    assert!(broken(vec![long_fault(true), written(20)]).is_empty());
+    assert_eq!(
+        broken(vec![long_fault(true), written(21)]),
+        [Rule::WritesResume].into()
+    );
+}

@@ -41,12 +41,14 @@ fn a_minute_of_chaos_breaks_no_promise() -> Result<()> {
             way,
             jump: -600_000,
         },
+        beside: None,
         lasts: Duration::from_secs(seconds),
     });
     let scratch = tempfile::tempdir()?;
     let report = chaos::run(&Options {
         seed: 1,
         nodes: 3,
+        is_slow: false,
         steps: steps.to_vec(),
         other: None,
         service_address: false,

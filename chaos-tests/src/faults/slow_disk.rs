@@ -1,0 +1,47 @@
+//! A disk whose syncs take long: a preloaded library sleeps in `fsync` and `fdatasync`.
+
+use std::fs;
+use std::path::PathBuf;
+use std::time::Duration;
+
+use anyhow::{Context, Result};
+
+use crate::lab::Host;
+
+const LIBRARY: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/libslow_sync.so"));
+
+/// The sync time of one node.
+#[derive(Debug)]
+pub struct SlowDisk {
+    library: PathBuf,
+    setting: PathBuf,
+}
+
+impl SlowDisk {
+    /// A disk that is not slow yet.
+    pub fn of(host: &Host) -> Result<Self> {
+        let setting = host.lab().dir().join(format!("{}-slow-sync", host.name()));
+        let library = setting.with_extension("so");
+        fs::write(&library, LIBRARY).context("writing the library for slow disks")?;
+        Ok(Self { library, setting })
+    }
+
+    /// Adds what the node's process needs to its environment variables.
+    pub fn environment(&self, mut variables: Vec<(String, String)>) -> Vec<(String, String)> {
+        let library = self.library.display().to_string();
+        match variables.iter_mut().find(|(name, _)| name == "LD_PRELOAD") {
+            Some((_, preloaded)) => *preloaded = format!("{preloaded}:{library}"),
+            None => variables.push(("LD_PRELOAD".to_owned(), library)),
+        }
+        variables.push((
+            "SLOW_SYNC_FILE".to_owned(),
+            self.setting.display().to_string(),
+        ));
+        variables
+    }
+
+    /// From now on each sync takes this much longer.
+    pub fn set(&self, sync: Duration) -> Result<()> {
+        fs::write(&self.setting, sync.as_millis().to_string()).context("setting a sync time")
+    }
+}
