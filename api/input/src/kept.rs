@@ -172,6 +172,7 @@ pub fn newer_fields(kind: ObjectKind) -> &'static [&'static str] {
             "protect_in_use",
             "record_consoles",
             "tftp_mtu",
+            "reservations_without_quorum",
         ],
         ObjectKind::Bootenv => &["named_initrds", "final_file"],
         ObjectKind::Param => &["purpose"],

@@ -31,7 +31,7 @@ fn objects() -> [(&'static str, &'static str, Value, Value); 4] {
             "settings",
             "cluster",
             json!({"name": "cluster"}),
-            json!({"dhcp": {"options": {"42": "10.77.0.9"}, "classes": [class]}, "dns_forwarders": ["192.0.2.53"], "tftp_mtu": 1420}),
+            json!({"dhcp": {"options": {"42": "10.77.0.9"}, "classes": [class]}, "dns_forwarders": ["192.0.2.53"], "tftp_mtu": 1420, "reservations_without_quorum": true}),
         ),
     ]
 }

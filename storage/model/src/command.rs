@@ -258,6 +258,16 @@ pub enum Command {
     },
     /// Updates what a node says about itself: address, ports, version, identifiers.
     UpdateMember(Box<Member>),
+    /// A person confirms that a removed node is off, and serves no reservations any more. Since schema 8.
+    ConfirmNodeOff {
+        /// The id that it had.
+        node: NodeId,
+    },
+    /// Frees the addresses of changed reservations for other clients. Since schema 8.
+    UnblockAddresses {
+        /// Every member has had this revision on disk for longer than a lease without a quorum lasts.
+        through: Revision,
+    },
     /// Removes a node from the cluster for good.
     RemoveMember {
         /// The node.

@@ -23,7 +23,7 @@
 //!    Shutdowns, BIOS settings, firmware updates and virtual media.
 //!    IPv6 subnets, and the IPv6 addresses of nodes and machines.
 //!    Headers of webhooks.
-//! 8. The schema of the next release. Changed rules and new names begin with it.
+//! 8. Reservations without a quorum, and the addresses that they block.
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;

@@ -28,6 +28,7 @@ mod rules;
 mod stored_texts;
 mod upgrade;
 mod values;
+mod without_quorum;
 
 /// Whether `RECORD` asks for the records of this version. Only a checkout of the version may write them.
 fn is_recorded_now(version: &str) -> bool {

@@ -272,6 +272,7 @@ fn of_row(state: &State, row: Row) -> Option<(Revision, String, Value)> {
         Row::Pooled(it) => (whole, "pooled".into(), to_json(&view::pooled(state, &it))),
         Row::Unerased(unerased) => (whole, "unerased".into(), json!(unerased)),
         Row::Health(health) => (whole, "health".into(), json!(health)),
+        Row::BlockedAddress(blocked) => (whole, "blocked_address".into(), json!(blocked)),
         Row::PoolExit(exit) => (whole, "pool_exit".into(), json!(exit)),
         Row::Claim(it) => {
             let sealed: Map<String, Value> = it

@@ -133,6 +133,12 @@ pub struct Settings {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(extend("examples" = [1420]))]
     pub tftp_mtu: Option<u16>,
+    /// Whether a node without a quorum gives leases of two minutes for reservations by `mac`. Set it if the hosts or
+    /// switches of the nodes need DHCP to start. The address of a changed reservation then stays blocked until all nodes
+    /// have the change, and those leases have ended. A PUT that leaves this out keeps it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[schemars(extend("examples" = [true]))]
+    pub reservations_without_quorum: bool,
 }
 
 /// How much space artifacts may use, and how nodes check and remove them.
@@ -300,6 +306,7 @@ impl Default for Settings {
             protect_in_use: false,
             record_consoles: false,
             tftp_mtu: None,
+            reservations_without_quorum: false,
         }
     }
 }

@@ -160,7 +160,12 @@ impl State {
             }
             Command::AddMember { member, token } => self.add_member(context, member, *token),
             Command::UpdateMember(member) => self.update_member(context, member),
-            Command::RemoveMember { node } => self.remove_member(context, *node),
+            Command::RemoveMember { node } => {
+                self.await_confirmation_of(*node);
+                self.remove_member(context, *node)
+            }
+            Command::ConfirmNodeOff { node } => self.confirm_node_off(*node),
+            Command::UnblockAddresses { through } => Ok(self.unblock_addresses(*through)),
             Command::RaiseSchema { to } => self.raise_schema(context, *to),
             Command::AddJoinToken(token) => self.add_join_token(context, token),
             Command::RevokeJoinTokens => {

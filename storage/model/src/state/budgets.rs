@@ -187,6 +187,9 @@ fn price(row: &Row) -> Option<(Budget, u64)> {
         Row::Pooled(it) => (Budget::Claims, row_cost(it)),
         Row::Claim(it) => (Budget::Claims, row_cost(it)),
         Row::Unerased(unerased) => (Budget::Claims, row_cost(unerased)),
+        Row::BlockedAddress(blocked) => {
+            (Budget::of_kind(ObjectKind::Reservation), row_cost(blocked))
+        }
         Row::PoolExit(exit) => (Budget::Claims, row_cost(exit)),
         Row::FormerMark(it) => (Budget::Marks, row_cost(it)),
         // Other events take about as much memory as they have stored bytes, and those have a limit.

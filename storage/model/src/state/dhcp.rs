@@ -12,3 +12,4 @@ pub(super) mod lease_import;
 pub(super) mod offer;
 pub(super) mod ports;
 pub(super) mod service_addresses;
+pub(super) mod without_quorum;

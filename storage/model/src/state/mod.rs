@@ -38,6 +38,7 @@ pub use dhcp::ipv6::IPV6_SCHEMA;
 pub use dhcp::lease_import::{Adoption, Move};
 pub use dhcp::offer::{Claim, Grant, Offer, PoolUsage};
 pub use dhcp::ports::TakenPort;
+pub use dhcp::without_quorum::{BlockedAddress, LEASE_WITHOUT_QUORUM_SECS, RemovedNode};
 pub use discovery::{DISCOVERED_MAX, DISCOVERED_PER_MINUTE, DISCOVERY, Judgement, MachineMatch};
 pub use dns::zone_names::{ListedName, NameOwner, NameSource};
 pub use dns::zones::parents;

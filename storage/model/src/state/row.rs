@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::deduplication::Remembered;
+use super::dhcp::without_quorum::BlockedAddress;
 use super::table::{ClusterIdentity, Meta};
 use crate::command::RequestId;
 use crate::event::Change;
@@ -94,6 +95,8 @@ pub enum RowKey {
     PoolExit(Uuid),
     /// The hardware health and the firmware of a machine, by its UUID. Since schema 7.
     Health(Uuid),
+    /// The address of a changed reservation. Since schema 8.
+    BlockedAddress(Ipv4Addr),
 }
 
 /// The value of a row.
@@ -170,6 +173,8 @@ pub enum Row {
     PoolExit(PoolExit),
     /// See [`RowKey::Health`].
     Health(Arc<HardwareHealth>),
+    /// See [`RowKey::BlockedAddress`].
+    BlockedAddress(BlockedAddress),
 }
 
 /// A row to write, or to delete if it has no value.
@@ -233,6 +238,7 @@ impl RowKey {
             Self::Unerased(machine) => table(32, machine.as_bytes()),
             Self::PoolExit(machine) => table(33, machine.as_bytes()),
             Self::Health(machine) => table(35, machine.as_bytes()),
+            Self::BlockedAddress(address) => table(36, &address.octets()),
         }
     }
 }
@@ -275,6 +281,7 @@ impl Row {
             Self::Unerased(unerased) => RowKey::Unerased(unerased.pooled.machine),
             Self::PoolExit(exit) => RowKey::PoolExit(exit.machine),
             Self::Health(health) => RowKey::Health(health.machine),
+            Self::BlockedAddress(blocked) => RowKey::BlockedAddress(blocked.address),
             Self::Applied(applied) => {
                 RowKey::Applied(applied.kind, applied.set.row_key(&applied.key))
             }

@@ -13,6 +13,7 @@ use super::claims::ClaimTables;
 use super::deduplication::Memory;
 use super::dhcp::address_pool::{Pools, Reservations};
 use super::dhcp::client_index::ClientIndex;
+use super::dhcp::without_quorum::{BlockedAddress, RemovedNode};
 use super::discovery::DiscoveryTables;
 use super::dns::host_names::HostNames;
 use super::jobs::JobTables;
@@ -43,6 +44,7 @@ pub struct State {
     pub(super) cluster: Option<Arc<ClusterIdentity>>,
     pub(super) members: BTreeMap<NodeId, Arc<Record<Member>>>,
     pub(super) identifiers: BTreeMap<Ipv4Addr, Identifier>,
+    pub(super) blocked_addresses: BTreeMap<Ipv4Addr, BlockedAddress>,
     pub(super) join_tokens: BTreeMap<Sha256, JoinToken>,
     pub(super) tokens: BTreeMap<Sha256, Token>,
     pub(super) objects: BTreeMap<ObjectKind, BTreeMap<String, Arc<Record<Object>>>>,
@@ -124,6 +126,12 @@ pub struct Meta {
     /// The highest number of a job that somebody has deleted, so that no number comes twice. Since schema 6.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub deleted_job: Option<u64>,
+    /// The write that has turned `reservations_without_quorum` off, while a node may not have it. Since schema 8.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub without_quorum_ended: Option<Revision>,
+    /// See [`State::unconfirmed_nodes`]. Since schema 8.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unconfirmed_nodes: Vec<RemovedNode>,
 }
 
 /// An event in the history.
@@ -213,6 +221,7 @@ impl State {
             .values()
             .map(|m| Row::Member((**m).clone()))
             .chain(self.identifiers.values().cloned().map(Row::Identifier))
+            .chain(self.blocked_addresses().cloned().map(Row::BlockedAddress))
             .chain(self.join_tokens.values().cloned().map(Row::JoinToken))
             .chain(self.tokens.values().cloned().map(Row::Token))
             .chain(
@@ -438,6 +447,7 @@ impl State {
                 .insert(*id, Arc::new(record))
                 .map(|old| Row::Member(unshare(old))),
             (RowKey::Member(id), _) => self.members.remove(id).map(|old| Row::Member(unshare(old))),
+            (RowKey::BlockedAddress(address), row) => self.index_blocked_address(*address, row),
             (RowKey::Identifier(address), Some(Row::Identifier(identifier))) => self
                 .identifiers
                 .insert(*address, identifier)

@@ -158,6 +158,10 @@ impl State {
                 detail: format!("valid until {}", it.expires_at),
                 ..context.act("created", "join_token", "")
             },
+            Command::ConfirmNodeOff { node } => Act {
+                detail: "the removed node is powered off".to_owned(),
+                ..context.act("confirmed", "node", &node.to_string())
+            },
             Command::RevokeJoinTokens => context.act("revoked", "join_token", ""),
             Command::Power(it) if **it == PowerCommand::Resume => {
                 context.act("resumed", "cluster", "")

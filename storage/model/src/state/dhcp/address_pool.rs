@@ -27,6 +27,8 @@ pub(in crate::state) struct Pools {
     /// Those of them that the settings list.
     named_by_site: Vec<Ipv4Addr>,
     reserved: BTreeSet<Ipv4Addr>,
+    /// The addresses of changed reservations that are not free yet.
+    blocked: BTreeSet<Ipv4Addr>,
 }
 
 #[derive(Clone, Debug)]
@@ -278,7 +280,11 @@ impl Pools {
                     map.set(*address, true);
                 }
             }
-            for address in self.reserved.range(range) {
+            for address in self
+                .reserved
+                .range(range.clone())
+                .chain(self.blocked.range(range))
+            {
                 map.set(*address, true);
             }
         }
@@ -314,7 +320,7 @@ impl Pools {
     }
 
     pub fn set_leased(&mut self, address: Ipv4Addr, leased: bool) {
-        let taken = leased || self.reserved.contains(&address);
+        let taken = leased || self.reserved.contains(&address) || self.blocked.contains(&address);
         self.set(address, taken);
     }
 
@@ -329,10 +335,28 @@ impl Pools {
         leases: &BTreeMap<Ipv4Addr, Arc<Record<Lease>>>,
     ) {
         self.reserved.remove(&address);
+        self.refresh(address, leases);
+    }
+
+    pub fn set_blocked(
+        &mut self,
+        address: Ipv4Addr,
+        is_blocked: bool,
+        leases: &BTreeMap<Ipv4Addr, Arc<Record<Lease>>>,
+    ) {
+        if is_blocked {
+            self.blocked.insert(address);
+        } else {
+            self.blocked.remove(&address);
+        }
+        self.refresh(address, leases);
+    }
+
+    fn refresh(&mut self, address: Ipv4Addr, leases: &BTreeMap<Ipv4Addr, Arc<Record<Lease>>>) {
         let leased = leases
             .get(&address)
             .is_some_and(|record| !record.object.free);
-        self.set(address, leased);
+        self.set_leased(address, leased);
     }
 
     fn set(&mut self, address: Ipv4Addr, taken: bool) {

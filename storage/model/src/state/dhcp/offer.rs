@@ -450,6 +450,17 @@ impl State {
         if !own_reservation && !dynamic {
             return Err(foreign);
         }
+        // While a lease from the pool holds the address, no node has given it to the client of a reservation.
+        let has_kept_it = own.is_some_and(|record| {
+            !record.object.free
+                && !matches!(
+                    record.object.rule,
+                    LeaseRule::Imported | LeaseRule::Reservation
+                )
+        });
+        if !has_kept_it && self.is_blocked_for(client, address) {
+            return Err(Rejection::AddressTaken { address });
+        }
         match lease {
             None => Ok(()),
             Some(lease) if lease.free => Ok(()),
@@ -468,7 +479,7 @@ impl State {
 
     /// The MAC of a client. On InfiniBand only firmware sends one, which it makes of the GUID of the port. Linux sends
     /// the GUID at the end of its client identifier (RFC 4390), and gets the same MAC here. Since schema 5.
-    fn card_of(&self, mac: Option<Mac>, id: Option<&Octets>) -> Option<Mac> {
+    pub(super) fn card_of(&self, mac: Option<Mac>, id: Option<&Octets>) -> Option<Mac> {
         mac.or_else(|| {
             let id = id.filter(|id| id.0.len() >= INFINIBAND_ID_MIN && self.schema() >= 5)?;
             let [a, b, c, _, _, d, e, f] = *id.0.last_chunk()?;
@@ -491,7 +502,7 @@ impl State {
     }
 
     /// Whether a lease is that of this client's network card, perhaps under another identity.
-    fn is_same_card(&self, lease: &Lease, client: &DhcpClient) -> bool {
+    pub(super) fn is_same_card(&self, lease: &Lease, client: &DhcpClient) -> bool {
         let card = self.card_of(lease.mac, lease.client_id.as_deref());
         let one_has_no_mac = lease.mac.is_none() || client.mac.is_none();
         card.is_some() && card == self.card_of(client.mac, client.client_id.as_ref())

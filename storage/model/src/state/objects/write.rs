@@ -143,6 +143,7 @@ impl State {
             updated_at: context.at,
             object: object.clone(),
         };
+        self.block_before_change(context, kind, &key, Some(&object));
         self.put(
             RowKey::Object(kind, key),
             Some(Row::Object(Box::new(record))),
@@ -232,6 +233,7 @@ impl State {
         if kind == ObjectKind::Content {
             self.unpack(context, key, None)?;
         }
+        self.block_before_change(context, kind, key, None);
         self.put(RowKey::Object(kind, key.to_owned()), None);
         self.leave_all_sets(kind, key);
         self.follow_change(context, Some(&record.object), kind, key)?;
