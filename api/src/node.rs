@@ -90,6 +90,17 @@ pub trait Node: Send + Sync + 'static {
         Vec::new()
     }
 
+    /// Which nodes machines do not reach, and why.
+    fn reachability_warnings(&self) -> Vec<String> {
+        Vec::new()
+    }
+
+    /// The networks in which machines reach this node, and no other live one.
+    fn networks_served_only_by(&self, node: muster_storage::NodeId) -> Vec<String> {
+        let _ = node;
+        Vec::new()
+    }
+
     /// Since when this node has been in minority mode (invariant 7), if it is.
     fn minority_since(&self) -> Option<Timestamp> {
         None

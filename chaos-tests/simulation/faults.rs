@@ -8,7 +8,7 @@ use tokio::time::sleep;
 
 use crate::net::Weather;
 use crate::world::World;
-use crate::{half_working, liveness};
+use crate::{artifacts, half_working, liveness};
 
 /// What well-kept clocks are wrong by, in milliseconds.
 const DRIFT: u64 = 3000;
@@ -17,8 +17,13 @@ const ELECTION: Duration = Duration::from_secs(5);
 /// Nodes of a cluster at most.
 const NODES_MAX: usize = 5;
 
+type Fault = fn(Arc<World>) -> futures::future::BoxFuture<'static, ()>;
+
 /// Kinds of faults, more often those that are named more often.
-const KINDS: [fn(Arc<World>) -> futures::future::BoxFuture<'static, ()>; 20] = [
+const KINDS: [Fault; 23] = [
+    |world| Box::pin(async move { two_at_once(&world).await }),
+    |world| Box::pin(async move { two_at_once(&world).await }),
+    |world| Box::pin(async move { replace_holders(&world).await }),
     |world| Box::pin(async move { crash_one(&world).await }),
     |world| Box::pin(async move { crash_one(&world).await }),
     |world| Box::pin(async move { crash_leader(&world).await }),
@@ -62,10 +67,32 @@ pub async fn run(world: &Arc<World>, until: Duration) -> u64 {
     faults
 }
 
+/// Something happens to a node while the network is bad.
+async fn two_at_once(world: &Arc<World>) {
+    world.oracle.count("faults at once", 1);
+    let of_network = async {
+        match world.chance.range(0..3) {
+            0 => cut_one_way(world).await,
+            1 => cut_leader(world).await,
+            _ => storm(world).await,
+        }
+    };
+    let of_node = async {
+        sleep(world.chance.millis(0..1500)).await;
+        match world.chance.range(0..4) {
+            0 => crash_one(world).await,
+            1 => crash_leader(world).await,
+            2 => restart(world).await,
+            _ => transfer(world).await,
+        }
+    };
+    tokio::join!(of_network, of_node);
+}
+
 /// Lets a fault last. Now and then it lasts long enough for the checks of liveness.
 async fn pause(world: &World) {
     if world.chance.once_in(10) {
-        sleep(liveness::LONG_FAULT).await;
+        sleep(world.site.stretch(liveness::LONG_FAULT)).await;
     } else {
         sleep(world.chance.millis(50..6000)).await;
     }
@@ -249,21 +276,50 @@ async fn replace(world: &Arc<World>) {
         let Some(node) = world.chance.pick(&nodes.into_iter().collect::<Vec<_>>()) else {
             return;
         };
-        match world.remove(node).await {
-            Ok(()) => {}
-            Err(error) => world.oracle.note(format!("node {node} stays: {error}")),
-        }
-        // The order may have been carried out although nobody said so.
-        for node in world.all() {
-            let members = world.oracle.members();
-            if !members.iter().any(|member| member.0 == node) {
-                world.forget(node);
-            }
-        }
+        remove(world, node).await;
     } else {
-        match world.join().await {
-            Ok(_) => {}
-            Err(error) => world.oracle.note(format!("nobody joins: {error}")),
+        join(world).await;
+    }
+}
+
+/// After an upload, all nodes are replaced one by one, as quickly as the cluster lets that happen.
+async fn replace_holders(world: &Arc<World>) {
+    let old = world.all();
+    if old.len() >= NODES_MAX {
+        return;
+    }
+    artifacts::upload(world).await;
+    for node in old {
+        join(world).await;
+        if !world
+            .wait(world.site.stretch(ELECTION), World::all_vote)
+            .await
+        {
+            return;
+        }
+        remove(world, node).await;
+        if world.all().contains(&node) {
+            return;
         }
     }
+}
+
+async fn join(world: &Arc<World>) {
+    if let Err(error) = world.join().await {
+        world.oracle.note(format!("nobody joins: {error}"));
+    }
+}
+
+async fn remove(world: &World, node: u64) {
+    if let Err(error) = world.remove(node).await {
+        world.oracle.note(format!("node {node} stays: {error}"));
+    }
+    // The order may have been carried out although nobody said so.
+    for node in world.all() {
+        let members = world.oracle.members();
+        if !members.iter().any(|member| member.0 == node) {
+            world.forget(node);
+        }
+    }
+    artifacts::check_none_is_lost(world);
 }

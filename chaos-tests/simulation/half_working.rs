@@ -35,7 +35,7 @@ pub async fn small_mtu(world: &Arc<World>) {
         // Whether it is committed depends on who leads.
         let _ = timeout(Duration::from_millis(100), life.cluster.propose(write)).await;
     }
-    sleep(LONG_FAULT).await;
+    sleep(world.site.stretch(LONG_FAULT)).await;
     world.net.heal();
 }
 
@@ -48,7 +48,7 @@ pub async fn block_port(world: &Arc<World>) {
         .oracle
         .note(format!("the port of node {node} is blocked"));
     world.net.block_port(node);
-    sleep(LONG_FAULT).await;
+    sleep(world.site.stretch(LONG_FAULT)).await;
     world.net.heal();
 }
 
@@ -87,7 +87,12 @@ pub async fn roll_back(world: &Arc<World>) {
         durable.is_some_and(|durable| durable.index > image.disk.last_index())
     };
     // A rollback that no peer can know of may cost writes.
-    if !world.wait(NOTICE, |_| others.iter().all(knows_more)).await {
+    if !world
+        .wait(world.site.stretch(NOTICE), |_| {
+            others.iter().all(knows_more)
+        })
+        .await
+    {
         return world.net.heal();
     }
     world.kill(node, true);
@@ -96,7 +101,7 @@ pub async fn roll_back(world: &Arc<World>) {
         world.net.cut(&informed, &others);
         world.net.cut(&others, &informed);
     }
-    sleep(SETTLE).await;
+    sleep(world.site.stretch(SETTLE)).await;
     world.roll_back(node, image);
     world.start_all().await;
     sleep(world.chance.millis(1000..3000)).await;
@@ -107,7 +112,7 @@ pub async fn roll_back(world: &Arc<World>) {
             .life(node)
             .is_some_and(|life| life.cluster.health().is_healthy())
     };
-    if !world.wait(RECOVERY, is_healthy).await {
+    if !world.wait(world.site.stretch(RECOVERY), is_healthy).await {
         world
             .oracle
             .violated(format!("node {node} does not recover from its rollback"));

@@ -3,6 +3,7 @@
 use std::io;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, Ordering};
+use std::time::Duration;
 
 use futures::FutureExt;
 use futures::future::BoxFuture;
@@ -10,7 +11,7 @@ use muster_raft::test_support::{
     Defect, Gate, PeerCertificate, SimulatedHost, SimulatedLink, SyncWorker, Waiter,
 };
 use tokio::sync::mpsc::UnboundedReceiver;
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep};
 use tokio_util::sync::CancellationToken;
 
 use crate::chance::Chance;
@@ -24,6 +25,8 @@ const BEGINNING: u64 = 1_700_000_000_000;
 /// See the module.
 pub struct VirtualHost {
     pub node: u64,
+    /// What each sync of its disk takes at least.
+    pub sync: Duration,
     pub net: Arc<Net>,
     pub chance: Arc<Chance>,
     pub oracle: Arc<Oracle>,
@@ -62,14 +65,15 @@ impl SimulatedHost for VirtualHost {
 
     /// Syncs one batch after the other; each takes the time of a disk.
     fn spawn_syncer(&self, mut worker: SyncWorker, mut waiters: UnboundedReceiver<Waiter>) {
-        let chance = Arc::clone(&self.chance);
+        let (chance, sync) = (Arc::clone(&self.chance), self.sync);
         tokio::spawn(async move {
             while let Some(first) = waiters.recv().await {
                 let batch = SyncWorker::gather(first, &mut waiters);
                 let slow = chance.once_in(100);
                 let took = if slow { 20..200 } else { 0..4 };
-                sleep(chance.millis(took)).await;
-                worker.settle(batch);
+                let began = Instant::now();
+                sleep(sync + chance.millis(took)).await;
+                worker.settle(batch, began);
             }
         });
     }
@@ -83,6 +87,7 @@ impl SimulatedHost for VirtualHost {
             dead: self.dead.clone(),
             oracle: Arc::clone(&self.oracle),
             certificate: self.certificate.clone(),
+            connection: Arc::default(),
         })
     }
 

@@ -14,7 +14,8 @@ use tokio::time::{sleep, timeout};
 
 use crate::world::{Life, World};
 
-/// Each round has one write through each node, which may take the whole round.
+/// Each round has one write through each node, which may take the whole round. A slow site stretches it;
+/// `failover` checks the promised times.
 const ROUND: Duration = Duration::from_secs(1);
 /// So many rounds in a row must not fail.
 const ROUNDS_MAX: u32 = 7;
@@ -39,11 +40,16 @@ pub async fn watch(world: &Arc<World>) {
     // Rounds without a write, and the majority that they had.
     let mut outage = (0, Vec::new());
     let mut rounds_stuck: BTreeMap<u64, u32> = BTreeMap::new();
+    let round = world.site.stretch(ROUND);
     loop {
         let nodes = world.alive();
         let revisions_before = Vec::from_iter(nodes.iter().map(|node| revision_of(world, *node)));
-        let writes = join_all(nodes.iter().map(|node| write_through(world.life(*node))));
-        let (written, ()) = tokio::join!(writes, sleep(ROUND));
+        let writes = join_all(
+            nodes
+                .iter()
+                .map(|node| write_through(world.life(*node), round)),
+        );
+        let (written, ()) = tokio::join!(writes, sleep(round));
 
         let majority = connected_majority(world);
         if written.contains(&true) || majority.is_empty() || majority != outage.1 {
@@ -53,7 +59,7 @@ pub async fn watch(world: &Arc<World>) {
         }
         if outage.0 >= ROUNDS_MAX {
             world.oracle.violated(format!(
-                "no write for {ROUNDS_MAX} s, although {:?} reach each other",
+                "no write for {ROUNDS_MAX} rounds, although {:?} reach each other",
                 outage.1
             ));
         }
@@ -71,7 +77,7 @@ pub async fn watch(world: &Arc<World>) {
             };
             if *rounds >= ROUNDS_MAX {
                 world.oracle.violated(format!(
-                    "node {node} is stuck for {ROUNDS_MAX} s, and calls itself healthy"
+                    "node {node} is stuck for {ROUNDS_MAX} rounds, and calls itself healthy"
                 ));
             }
         }
@@ -85,7 +91,7 @@ fn revision_of(world: &World, node: u64) -> Option<Revision> {
 }
 
 /// Whether a write through a node is committed, and applied there, within a round.
-async fn write_through(life: Option<Life>) -> bool {
+pub async fn write_through(life: Option<Life>, round: Duration) -> bool {
     let Some(Life { cluster, dead }) = life else {
         return false;
     };
@@ -98,7 +104,7 @@ async fn write_through(life: Option<Life>) -> bool {
         Some(())
     };
     matches!(
-        timeout(ROUND, dead.run_until_cancelled(write)).await,
+        timeout(round, dead.run_until_cancelled(write)).await,
         Ok(Some(Some(())))
     )
 }

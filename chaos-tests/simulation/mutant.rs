@@ -61,11 +61,17 @@ pub enum Mutant {
     OnSplitsPlace,
     /// A node searches free machines in what it has applied, writes the claim, and names those that it has found.
     SearchThenClaim,
+    /// The answer to a heartbeat is thrown away after 60 ms, and that to a vote after 100 ms.
+    DropLateAnswers,
+    /// A live node is removed although it has the last copy of a file.
+    RemoveLastCopy,
+    /// The leader unblocks the address of a changed reservation, whether the other members have the change or not.
+    UnblockAlone,
 }
 
 impl Mutant {
     /// Every one.
-    pub const ALL: [Self; 27] = [
+    pub const ALL: [Self; 30] = [
         Self::SkipSync,
         Self::SyncLies,
         Self::IgnoreRollback,
@@ -93,6 +99,9 @@ impl Mutant {
         Self::PlaceWithoutQuorum,
         Self::OnSplitsPlace,
         Self::SearchThenClaim,
+        Self::DropLateAnswers,
+        Self::RemoveLastCopy,
+        Self::UnblockAlone,
     ];
 
     /// Whether only a seed with jobs can catch it.
@@ -123,6 +132,9 @@ impl Mutant {
             Self::ForgetEarlierLives => Defect::ForgetEarlierLives,
             Self::TrustWallClock => Defect::TrustWallClock,
             Self::ScriptFromOldState => Defect::ScriptFromOldState,
+            Self::DropLateAnswers => Defect::DropLateAnswers,
+            Self::RemoveLastCopy => Defect::RemoveLastCopy,
+            Self::UnblockAlone => Defect::UnblockAlone,
             _ => return None,
         })
     }

@@ -16,7 +16,8 @@ use http_body_util::{BodyExt, Full, StreamBody};
 use hyper::body::Frame;
 use muster_raft::test_support::proto::peer_server::PeerServer;
 use muster_raft::test_support::{
-    Ballot, Gate, Origin, PeerCertificate, Service, SimulatedLink, members_server, proto,
+    Ballot, CONNECT_TIMEOUT, Gate, KEEP_ALIVE, Origin, PING_TIMEOUT, PeerCertificate, Service,
+    SimulatedLink, members_server, proto,
 };
 use parking_lot::{Mutex, MutexGuard};
 use prost::Message;
@@ -31,11 +32,12 @@ use tower::{BoxError, Service as _};
 use crate::chance::Chance;
 use crate::mutant::{self, Mutant};
 use crate::oracle::Oracle;
+use crate::site::Hardware;
 
 /// A connection on which nothing arrives is given up after as long as this.
-const GIVEN_UP: Duration = Duration::from_millis(2000);
-/// Dialling takes at most as long as this.
-const DIALLING: Duration = Duration::from_millis(1000);
+const GIVEN_UP: Duration = KEEP_ALIVE.saturating_add(PING_TIMEOUT);
+/// Each byte of a file takes as long as this many, so that small files stand for images.
+const FILE_SCALE: usize = 1000;
 /// The largest message that passes a switch port with a small MTU.
 const SMALL_MTU: usize = 1400;
 
@@ -73,6 +75,7 @@ struct Endpoint {
 
 struct Inner {
     endpoints: BTreeMap<u64, Endpoint>,
+    hardware: BTreeMap<u64, Hardware>,
     cut: BTreeSet<(u64, u64)>,
     /// The node whose firewall drops connections to its peer port.
     blocked: Option<u64>,
@@ -103,6 +106,7 @@ impl Net {
         Arc::new(Self {
             inner: Mutex::new(Inner {
                 endpoints: BTreeMap::new(),
+                hardware: BTreeMap::new(),
                 cut: BTreeSet::new(),
                 blocked: None,
                 narrow: None,
@@ -116,6 +120,18 @@ impl Net {
 
     fn lock(&self) -> MutexGuard<'_, Inner> {
         self.inner.lock()
+    }
+
+    /// Gives a new node its link.
+    pub fn plug_in(&self, node: u64, hardware: Hardware) {
+        self.lock().hardware.insert(node, hardware);
+    }
+
+    /// How long a message takes in any weather.
+    fn delay(&self, from: u64, to: u64, bytes: usize) -> Duration {
+        let inner = self.lock();
+        let ends = inner.hardware.get(&from).zip(inner.hardware.get(&to));
+        ends.map_or(Duration::ZERO, |(from, to)| from.delay_to(*to, bytes))
     }
 
     /// A node can be reached.
@@ -190,7 +206,7 @@ impl Net {
     }
 
     /// How long a message is on its way; nothing when it breaks its connection.
-    fn fate(&self, from: u64, to: u64) -> Option<Duration> {
+    fn fate(&self, from: u64, to: u64, bytes: usize) -> Option<Duration> {
         let weather = {
             let mut inner = self.lock();
             inner.messages += 1;
@@ -199,7 +215,7 @@ impl Net {
         if self.is_cut(from, to) || self.chance.once_in(weather.breaks) {
             return None;
         }
-        let mut delay = self.chance.millis(weather.delay);
+        let mut delay = self.delay(from, to, bytes) + self.chance.millis(weather.delay);
         if self.chance.once_in(weather.lost) {
             delay += self.chance.millis(200..900);
         }
@@ -207,8 +223,8 @@ impl Net {
     }
 
     /// Resolves when a message has arrived.
-    async fn travel(&self, from: u64, to: u64) -> Result<(), Status> {
-        match self.fate(from, to) {
+    async fn travel(&self, from: u64, to: u64, bytes: usize) -> Result<(), Status> {
+        match self.fate(from, to, bytes) {
             Some(delay) => {
                 sleep(delay).await;
                 if !self.is_cut(from, to) {
@@ -234,9 +250,28 @@ pub struct Line {
     pub dead: CancellationToken,
     pub oracle: Arc<Oracle>,
     pub certificate: PeerCertificate,
+    /// Ends with the life of the peer to which it is connected.
+    pub connection: Arc<Mutex<Option<CancellationToken>>>,
 }
 
 impl Line {
+    fn round_trip(&self) -> Duration {
+        self.net.delay(self.from, self.to, 0) * 2
+    }
+
+    /// A new connection takes a round trip for TCP, and one for TLS.
+    async fn connect(&self, there: &Endpoint) {
+        let is_new = self
+            .connection
+            .lock()
+            .as_ref()
+            .is_none_or(CancellationToken::is_cancelled);
+        if is_new {
+            sleep(self.round_trip() * 2).await;
+            *self.connection.lock() = Some(there.dead.clone());
+        }
+    }
+
     fn is_blocked(&self) -> bool {
         self.net.lock().blocked == Some(self.to)
     }
@@ -254,7 +289,7 @@ impl Line {
             sleep(GIVEN_UP).await;
             return Err(broken());
         }
-        self.net.travel(from, to).await
+        self.net.travel(from, to, message.len()).await
     }
 
     async fn carry(self, request: Request<Body>) -> Result<Response<Body>, BoxError> {
@@ -269,12 +304,13 @@ impl Line {
         };
         let Some(mut there) = self.net.endpoint(self.to).filter(|_| !self.is_blocked()) else {
             if self.is_blocked() || self.net.is_cut(self.from, self.to) {
-                sleep(DIALLING).await;
+                sleep(CONNECT_TIMEOUT).await;
                 return refused(io::ErrorKind::TimedOut);
             }
-            sleep(self.net.chance.millis(0..2)).await;
+            sleep(self.round_trip() + self.net.chance.millis(0..2)).await;
             return refused(io::ErrorKind::ConnectionRefused);
         };
+        self.connect(&there).await;
         self.gate.leave(&Ok(()));
         let (parts, body) = request.into_parts();
         let mut asked = None;
@@ -304,7 +340,9 @@ impl Line {
         };
         let (parts, body) = response.into_parts();
         let body = if matches!(&*called, "Append" | "Pulse" | "ProposeEach" | "Fetch") {
-            self.stream(body, self.to, self.from, &dead, &self.dead, "")
+            // Mutants tamper only with the streams of requests.
+            let called = if called == "Fetch" { "Fetch" } else { "" };
+            self.stream(body, self.to, self.from, &dead, &self.dead, called)
         } else {
             let body = tokio::select! {
                 biased;
@@ -375,6 +413,7 @@ impl Line {
     ) -> Body {
         type Piece = (Instant, Result<Frame<Bytes>, Status>);
         let (queue, arriving) = mpsc::unbounded_channel::<Piece>();
+        let scale = if called == "Fetch" { FILE_SCALE } else { 1 };
         let (line, called) = (self.clone(), called.to_owned());
         let (sender, gone) = (sender.clone(), receiver.clone());
         tokio::spawn(async move {
@@ -390,11 +429,15 @@ impl Line {
                 let now = Instant::now();
                 let sent = match frame {
                     None => return,
-                    Some(Err(status)) => (now, Err(status)),
+                    Some(Err(status)) => (now + line.round_trip() / 2, Err(status)),
                     Some(Ok(frame)) if frame.data_ref().is_some_and(|data| line.drops(data)) => {
                         (now + GIVEN_UP, Err(broken()))
                     }
-                    Some(Ok(frame)) => match line.net.fate(from, to) {
+                    Some(Ok(frame)) => match line.net.fate(
+                        from,
+                        to,
+                        scale * frame.data_ref().map_or(0, Bytes::len),
+                    ) {
                         Some(delay) => {
                             last = last.max(now + delay);
                             let frame = frame.map_data(|data| line.tamper(&called, data));

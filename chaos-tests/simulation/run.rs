@@ -6,19 +6,21 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
+use muster_storage::Command;
 use serde::{Deserialize, Serialize};
 use tokio::time::sleep;
 
 use crate::chance::{Chance, seed_this_thread};
 use crate::claims::{self, Claims};
-use crate::faults;
 use crate::jobs::{self, Jobs};
 use crate::liveness;
 use crate::mutant::Mutant;
 use crate::oracle::Oracle;
 use crate::power::{self, Orders};
+use crate::site::Site;
 use crate::work::{self, Work};
 use crate::world::World;
+use crate::{artifacts, faults, reservations};
 
 /// Virtual time during which things break.
 const CHAOS: Duration = Duration::from_secs(60);
@@ -49,10 +51,18 @@ pub struct Report {
     pub last: Vec<String>,
 }
 
-/// Runs a seed on a thread of its own, so that nothing of another run is left in it.
+/// Runs a seed.
 pub fn run(seed: u64, mutant: Option<Mutant>, echo: bool) -> Report {
     let steps = Arc::new(AtomicU64::new(0));
     watch_for_spins(seed, Arc::clone(&steps));
+    on_virtual_time(seed, async move || live(seed, mutant, echo, &steps).await)
+}
+
+/// Runs a story on a thread of its own, so that nothing of another run is left in it.
+pub fn on_virtual_time<T: Send + 'static>(
+    seed: u64,
+    story: impl AsyncFnOnce() -> T + Send + 'static,
+) -> T {
     let running = std::thread::spawn(move || {
         seed_this_thread(seed);
         let runtime = tokio::runtime::Builder::new_current_thread()
@@ -60,7 +70,7 @@ pub fn run(seed: u64, mutant: Option<Mutant>, echo: bool) -> Report {
             .start_paused(true)
             .build()
             .expect("a runtime");
-        let report = runtime.block_on(live(seed, mutant, echo, &steps));
+        let report = runtime.block_on(story());
         runtime.shutdown_background();
         report
     });
@@ -86,7 +96,8 @@ fn watch_for_spins(seed: u64, steps: Arc<AtomicU64>) {
 async fn live(seed: u64, mutant: Option<Mutant>, echo: bool, steps: &AtomicU64) -> Report {
     let chance = Arc::new(Chance::new(seed));
     let oracle = Oracle::new(echo);
-    let world = World::new(chance, Arc::clone(&oracle), mutant);
+    let site = Site::draw(seed, &chance);
+    let world = World::new(chance, Arc::clone(&oracle), mutant, site);
     let mut faults = 0;
     let mut work = None;
     match settle(&world, seed).await {
@@ -96,7 +107,11 @@ async fn live(seed: u64, mutant: Option<Mutant>, echo: bool, steps: &AtomicU64) 
             let orders = power::is_in(seed).then(|| Orders::start(&world));
             let jobs = jobs::is_in(seed).then(|| Jobs::start(&world, seed));
             let claims = claims::is_in(seed, mutant).then(|| Claims::start(&world, seed));
-            let until = oracle.now() + CHAOS;
+            let has_reservations = reservations::is_in(seed, mutant);
+            if has_reservations {
+                reservations::start_clients(&world);
+            }
+            let until = oracle.now() + site.stretch(CHAOS);
             if let Some(made) = until_broken(break_things(&world, until), &oracle, steps).await {
                 faults = made;
                 let healing = heal(
@@ -107,6 +122,10 @@ async fn live(seed: u64, mutant: Option<Mutant>, echo: bool, steps: &AtomicU64) 
                     claims.as_deref(),
                 );
                 until_broken(healing, &oracle, steps).await;
+                if has_reservations {
+                    until_broken(reservations::change_behind_a_node(&world), &oracle, steps).await;
+                }
+                artifacts::check_none_is_lost(&world);
             }
         }
         Err(problem) => oracle.violated(problem),
@@ -183,15 +202,7 @@ async fn broken(oracle: &Oracle, steps: &AtomicU64) {
 
 /// A cluster of three to five nodes that all vote.
 async fn settle(world: &Arc<World>, seed: u64) -> Result<(), String> {
-    let failed = |error: muster_raft::Error| format!("the cluster cannot be founded: {error}");
-    world.found().await.map_err(failed)?;
     let size = usize::try_from(world.chance.range(3..6)).unwrap_or(3);
-    while world.all().len() < size {
-        world.join().await.map_err(failed)?;
-    }
-    if !world.wait(HEALING, World::all_vote).await {
-        return Err("the joiners do not come to vote".into());
-    }
     let mut first = vec![work::subnet()];
     if world.mutant == Some(Mutant::ForgetMargin) {
         first.push(work::no_margin());
@@ -202,6 +213,28 @@ async fn settle(world: &Arc<World>, seed: u64) -> Result<(), String> {
     }
     if claims::is_in(seed, world.mutant) {
         first.extend(claims::site());
+    }
+    if reservations::is_in(seed, world.mutant) {
+        first.extend(reservations::site());
+    }
+    form_cluster(world, size, first).await?;
+    artifacts::upload(world).await;
+    Ok(())
+}
+
+/// Founds a cluster in which so many nodes vote, and writes its first objects.
+pub async fn form_cluster(
+    world: &Arc<World>,
+    size: usize,
+    first: Vec<Command>,
+) -> Result<(), String> {
+    let failed = |error: muster_raft::Error| format!("the cluster cannot be founded: {error}");
+    world.found().await.map_err(failed)?;
+    while world.all().len() < size {
+        world.join().await.map_err(failed)?;
+    }
+    if !world.wait(HEALING, World::all_vote).await {
+        return Err("the joiners do not come to vote".into());
     }
     for command in first {
         let written = world.propose_as_admin(command).await.map_err(failed)?;

@@ -310,4 +310,7 @@ mutants! {
     place_without_quorum: PlaceWithoutQuorum by 4,
     on_splits_place: OnSplitsPlace by 4,
     search_then_claim: SearchThenClaim by 2,
+    drop_late_answers: DropLateAnswers by 3,
+    remove_last_copy: RemoveLastCopy by 1,
+    unblock_alone: UnblockAlone by 1,
 }

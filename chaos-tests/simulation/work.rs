@@ -29,7 +29,7 @@ const CLIENTS: usize = 8;
 /// Objects that they write.
 const KEYS: u64 = 6;
 /// Promised lease time, in seconds: short, so that addresses change hands within a run.
-const LEASE: u32 = 15;
+pub const LEASE: u32 = 15;
 /// The product's second.
 const TICK: Duration = Duration::from_secs(1);
 

@@ -13,7 +13,7 @@ use muster_raft::test_support::{
 };
 use muster_raft::{Cluster, Error, Limits, Options, Start, Timing};
 use muster_storage::blobs::Blobs;
-use muster_storage::model::Member;
+use muster_storage::model::{Member, Sha256};
 use muster_storage::{Actor, Command, Effect, NodeId, Proposal, RequestId, Timestamp};
 use openraft::async_runtime::watch::WatchReceiver;
 use parking_lot::{Mutex, MutexGuard};
@@ -30,14 +30,17 @@ use crate::host::VirtualHost;
 use crate::mutant::Mutant;
 use crate::net::Net;
 use crate::oracle::Oracle;
+use crate::site::{Hardware, Site};
 
 /// A node, through all its lives.
 struct Node {
     disk: Arc<Disk>,
+    hardware: Hardware,
     key_pem: String,
     certificate_pem: String,
     skew: Arc<AtomicI64>,
     snapshots: PathBuf,
+    blobs: Option<Blobs>,
     lives: u64,
     life: Option<Life>,
     was_rolled_back: bool,
@@ -63,6 +66,7 @@ pub struct World {
     pub oracle: Arc<Oracle>,
     pub net: Arc<Net>,
     pub mutant: Option<Mutant>,
+    pub site: Site,
     scratch: TempDir,
     new: NewCluster,
     cluster_id: Uuid,
@@ -122,7 +126,12 @@ fn copy_dir(from: &Path, to: &Path) -> std::io::Result<()> {
 
 impl World {
     /// A world without nodes.
-    pub fn new(chance: Arc<Chance>, oracle: Arc<Oracle>, mutant: Option<Mutant>) -> Arc<Self> {
+    pub fn new(
+        chance: Arc<Chance>,
+        oracle: Arc<Oracle>,
+        mutant: Option<Mutant>,
+        site: Site,
+    ) -> Arc<Self> {
         let scratch = scratch();
         let cluster_id = Uuid::new_v4();
         let new = NewCluster::generate(cluster_id, &options(scratch.path(), 1, None));
@@ -131,6 +140,7 @@ impl World {
             chance,
             oracle,
             mutant,
+            site,
             new: new.expect("certificates"),
             cluster_id,
             nodes: Mutex::default(),
@@ -200,12 +210,17 @@ impl World {
     fn add(&self, id: u64, key_pem: String, certificate_pem: String) {
         let disk = Disk::new(id, Arc::clone(&self.oracle), self.mutant);
         self.oracle.watch(id, &disk);
+        let hardware = self.site.hardware(&self.chance);
+        self.oracle.note(format!("node {id} has {hardware:?}"));
+        self.net.plug_in(id, hardware);
         let node = Node {
+            hardware,
             disk,
             key_pem,
             certificate_pem,
             skew: Arc::default(),
             snapshots: self.scratch.path().join(format!("{id}-0")),
+            blobs: None,
             lives: 0,
             life: None,
             was_rolled_back: false,
@@ -231,7 +246,7 @@ impl World {
         let port = u16::try_from(self.all().len()).unwrap_or(0);
         let member = Member {
             id: NodeId(0),
-            name: format!("joiner-{}", self.all().len()),
+            name: format!("joiner-{}", self.oracle.now().as_micros()),
             address: IpAddr::V4(Ipv4Addr::new(10, 255, 255, 1)),
             peer_port: port.saturating_add(1),
             api_port: 8092,
@@ -341,6 +356,7 @@ impl World {
             .map_err(|error| Error::Corrupt(error.to_string()))?;
         let host = VirtualHost {
             node: id,
+            sync: node.hardware.latency.sync,
             net: Arc::clone(&self.net),
             chance: Arc::clone(&self.chance),
             oracle: Arc::clone(&self.oracle),
@@ -351,14 +367,16 @@ impl World {
             mutant: self.mutant,
         };
         let options = options(self.scratch.path(), id, self.mutant);
+        let blobs =
+            Blobs::open(&self.scratch.path().join(format!("{id}-blobs"))).map_err(disk_failed())?;
+        node.blobs = Some(blobs.clone());
         Ok(Setup {
             host: Host::Simulated(Arc::new(host)),
             config: options.raft_config()?,
             identity: self.identity(id),
             engine: OpenStores(engine),
             snapshots,
-            blobs: Blobs::open(&self.scratch.path().join(format!("{id}-blobs")))
-                .map_err(disk_failed())?,
+            blobs,
             key: NodeKey::from_pem(&node.key_pem)?,
             certificate_pem: Some(node.certificate_pem.clone()),
             ca_pem: self.new.authority.pem().to_owned(),
@@ -457,6 +475,15 @@ impl World {
         nodes
             .get(&id)
             .is_some_and(|node| node.life.is_some() && !node.disk.is_failing())
+    }
+
+    /// Whether a file is on the disk of any node, dead or alive.
+    pub fn has_file(&self, sha256: &Sha256) -> bool {
+        let nodes = self.lock();
+        nodes
+            .values()
+            .filter_map(|node| node.blobs.as_ref())
+            .any(|blobs| blobs.path(sha256).exists())
     }
 
     /// Copies what a node has stored.

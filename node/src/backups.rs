@@ -134,12 +134,17 @@ pub struct BackupFacts {
     pub age_secs: Option<u64>,
     /// Why the last attempt failed.
     pub problem: Option<String>,
+    /// The artifacts that the last backup had to leave out.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub missing: Vec<String>,
 }
 
 #[derive(Default)]
 struct BackupStatus {
     newest: Option<Timestamp>,
     problem: Option<String>,
+    /// The artifacts that the last backup had to leave out.
+    missing: Vec<String>,
 }
 
 /// The scheduled backups of this node. Clones share them.
@@ -167,6 +172,7 @@ impl Backups {
             every_secs: schedule.every.as_secs(),
             age_secs: status.newest.map(|newest| now.secs_since(newest)),
             problem: status.problem.clone(),
+            missing: status.missing.clone(),
         })
     }
 
@@ -230,13 +236,20 @@ impl Backups {
         let file = schedule.passphrase_file.clone();
         let passphrase = tokio::task::spawn_blocking(move || read_passphrase(&file)).await??;
         if schedule.is_due(newest, now, rank(cluster)) {
-            back_up(app, schedule, directory.clone(), passphrase, now).await?;
+            let missing = back_up(app, schedule, directory.clone(), passphrase, now).await?;
+            self.status.lock().missing = missing;
             self.status.lock().newest = Some(now);
             *must_prune = true;
         }
         if *must_prune {
             let keep = schedule.keep;
-            tokio::task::spawn_blocking(move || directory.prune(keep, now)).await??;
+            // The backups from before an artifact was lost may have its last copy.
+            let oldest = if self.status.lock().missing.is_empty() {
+                0
+            } else {
+                keep
+            };
+            tokio::task::spawn_blocking(move || directory.prune(keep, oldest, now)).await??;
             *must_prune = false;
         }
         Ok(())
@@ -260,14 +273,15 @@ fn read_passphrase(file: &Path) -> Result<String, BackupError> {
     Ok(passphrase)
 }
 
-/// Makes one backup. What can be known to fail is checked before the audit log gets its entry.
+/// Makes one backup. What can be known to fail is checked before the audit log gets its entry. Returns the paths of
+/// the artifacts that had to be left out.
 async fn back_up(
     app: &Shared,
     schedule: &Schedule,
     directory: BackupDirectory,
     passphrase: String,
     now: Timestamp,
-) -> Result<(), BackupError> {
+) -> Result<Vec<String>, BackupError> {
     let target = directory.clone();
     let partial = tokio::task::spawn_blocking(move || target.create_partial()).await??;
     let cluster = app.cluster.clone();
@@ -284,10 +298,11 @@ async fn back_up(
     let write = move || {
         cluster.backup(&passphrase, artifacts, partial.writer())?;
         partial.sync()?;
-        Backup::check(partial.path(), Some(&passphrase))?;
+        let backup = Backup::check(partial.path(), Some(&passphrase))?;
         let file = directory.publish(partial, now)?;
         tracing::info!(file = %file.display(), "made a scheduled backup");
-        Ok::<_, BackupError>(())
+        let missing = backup.artifacts.iter().filter(|note| note.unavailable);
+        Ok::<_, BackupError>(missing.map(|note| note.path.clone()).collect())
     };
     let written = tokio::task::spawn_blocking(write).await?;
     if written.is_err() {

@@ -18,6 +18,7 @@ pub mod notify;
 pub mod peers;
 pub mod power;
 pub mod ra;
+pub mod reachability;
 pub mod recent_log;
 pub mod reconcile;
 pub mod scrape;

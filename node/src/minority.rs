@@ -20,7 +20,7 @@ const POLL: Duration = Duration::from_millis(250);
 pub fn describe() {
     describe_gauge!(
         MINORITY,
-        "1 on a node that has had no quorum for longer than an election takes: it grants no new leases, but confirms existing ones"
+        "1 on a node that has had no quorum for longer than an election takes; `muster cluster status` says which DHCP clients it still serves"
     );
 }
 
@@ -49,10 +49,8 @@ impl Minority {
             if cluster.outlast_election().await {
                 continue;
             }
-            tracing::warn!(
-                %since,
-                "minority mode begins: without a quorum nothing new is promised or written; committed leases are confirmed to their end"
-            );
+            let dhcp = cluster.dhcp_without_quorum();
+            tracing::warn!(%since, "minority mode begins: without a quorum this node writes nothing; {dhcp}");
             self.0.send_replace(Some(since));
             gauge!(MINORITY).set(1.0);
             until(&cluster, true).await;

@@ -34,6 +34,22 @@ const HEALTH_STATE: Family = (
     "muster_health_state",
     "1 for the health verdict of this node, and 0 for all others, by state",
 );
+const SYNC_TIME: Family = (
+    "muster_disk_sync_seconds",
+    "How long a sync of the Raft log takes on this node: the median of the last five",
+);
+const ROUND_TRIP: Family = (
+    "muster_peer_round_trip_seconds",
+    "The round trip from this node to a live peer, by peer: the median of the last five probes",
+);
+const UNREACHABLE: Family = (
+    "muster_unreachable_addresses",
+    "Addresses of this node at which its peers get no answer from TFTP or HTTP boot, or that have no carrier",
+);
+const BLOCKED: Family = (
+    "muster_dhcp_blocked_addresses",
+    "Addresses of changed reservations that a node without a quorum may still give to their former clients; the same on every node",
+);
 const LEASES: Family = (
     "muster_dhcp_leases",
     "Leases that are bound, by subnet; the same on every node",
@@ -132,9 +148,13 @@ const BUDGET_SIZE: Family = (
 );
 
 /// All of them.
-const FAMILIES: [Family; 27] = [
+const FAMILIES: [Family; 31] = [
     HEALTHY,
     HEALTH_STATE,
+    SYNC_TIME,
+    ROUND_TRIP,
+    UNREACHABLE,
+    BLOCKED,
     POOL_MACHINES,
     CLAIM_MACHINES,
     CLAIM_START,
@@ -179,7 +199,11 @@ pub fn names() -> impl Iterator<Item = &'static str> {
 }
 
 /// The metrics of the node and of the state, in the text format of Prometheus.
-pub fn read(cluster: &Cluster, addresses: &[ServiceAddress]) -> String {
+pub fn read(
+    cluster: &Cluster,
+    addresses: &[ServiceAddress],
+    reachability: &crate::reachability::Reachability,
+) -> String {
     let mut text = String::new();
     let version = env!("CARGO_PKG_VERSION");
     let own = [("node", cluster.node_name()), ("version", version)];
@@ -195,6 +219,12 @@ pub fn read(cluster: &Cluster, addresses: &[ServiceAddress]) -> String {
     let states =
         HealthState::ALL.map(|state| ([("state", state.name())], u64::from(state == health.state)));
     family(&mut text, HEALTH_STATE, states);
+    of_latency(&mut text, cluster);
+    let mut unreachable = reachability.unreachable();
+    unreachable.retain(|found| found.node == cluster.node_id());
+    family(&mut text, UNREACHABLE, [([].as_slice(), unreachable.len())]);
+    let blocked = cluster.read(|state| state.blocked_addresses().len());
+    family(&mut text, BLOCKED, [([].as_slice(), blocked)]);
     let held = addresses.iter().map(|it| {
         let holds = it.holders.iter().any(|name| name == cluster.node_name());
         ([("address", it.address.as_str())], u64::from(holds))
@@ -213,6 +243,26 @@ pub fn read(cluster: &Cluster, addresses: &[ServiceAddress]) -> String {
         .map(|it| ([("name", it.name.as_str())], it.until.0 / 1000));
     family(&mut text, SITE_CERTIFICATE, ends);
     text
+}
+
+fn of_latency(text: &mut String, cluster: &Cluster) {
+    let status = cluster.status();
+    let own = status
+        .nodes
+        .iter()
+        .find(|node| node.id == cluster.node_id());
+    let sync = own.and_then(|node| node.sync);
+    family(
+        text,
+        SYNC_TIME,
+        sync.map(|sync| ([].as_slice(), sync.as_secs_f64())),
+    );
+    let round_trips = own.into_iter().flat_map(|node| &node.round_trips);
+    family(
+        text,
+        ROUND_TRIP,
+        round_trips.map(|(peer, round_trip)| ([("peer", peer.as_str())], round_trip.as_secs_f64())),
+    );
 }
 
 fn of_machines(text: &mut String, state: &State) {
@@ -420,7 +470,7 @@ fn fullest<T>(all: &mut Vec<T>, most: impl Fn(&T) -> u64) -> usize {
 fn family<'a, L: AsRef<[(&'a str, &'a str)]>>(
     text: &mut String,
     (name, meaning): Family,
-    series: impl IntoIterator<Item = (L, u64)>,
+    series: impl IntoIterator<Item = (L, impl std::fmt::Display)>,
 ) {
     let _ = write!(text, "# HELP {name} {meaning}\n# TYPE {name} gauge\n");
     for (labels, value) in series {

@@ -28,10 +28,11 @@ use tokio_util::task::TaskTracker;
 
 use crate::gossip::Gossip as _;
 use crate::minority::Minority;
+use crate::reachability::Reachability;
 use choice::Claim;
 use keeper::Keeper;
 
-/// A claim counts for this long. Nodes repeat theirs far more often.
+/// A claim counts for this long. Nodes repeat theirs far more often. A slow link adds the time of a retransmission.
 const FRESH: Duration = Duration::from_millis(700);
 
 /// How often the settings are read.
@@ -59,6 +60,7 @@ pub struct ServiceAddresses {
     closed: Arc<Mutex<BTreeMap<Service, BTreeSet<IpAddr>>>>,
     /// When this node began to keep each address.
     began: Arc<Mutex<BTreeMap<IpNet, Instant>>>,
+    reachability: Reachability,
 }
 
 /// A service without whose port a node goes on.
@@ -72,9 +74,15 @@ pub enum Service {
     Tftp,
 }
 
+/// Each claim with the time at which it expires.
 type Claims = BTreeMap<(IpAddr, NodeId), (Claim, Instant)>;
 
 impl ServiceAddresses {
+    /// Which nodes machines reach. One that they do not reach leaves the addresses to the others.
+    pub fn reachability(&self) -> &Reachability {
+        &self.reachability
+    }
+
     /// Whether a live node holds an address.
     pub fn is_held(&self, address: IpAddr) -> bool {
         let claims = self.claims.lock();
@@ -187,7 +195,7 @@ impl ServiceAddresses {
             tokio::select! {
                 _ = &mut end => break,
                 heard = gossips.recv() => match heard {
-                    Ok((node, bytes)) => Claim::decode(&bytes).into_iter().for_each(|it| self.note(node, it)),
+                    Ok((node, bytes)) => Claim::decode(&bytes).into_iter().for_each(|it| self.note(&cluster, node, it)),
                     Err(RecvError::Lagged(_)) => {}
                     Err(RecvError::Closed) => break,
                 },
@@ -203,7 +211,7 @@ impl ServiceAddresses {
                             stop.drop_guard()
                         });
                     }
-                    self.claims.lock().retain(|_, (_, at)| at.elapsed() < FRESH);
+                    self.claims.lock().retain(|_, (_, expiry)| Instant::now() < *expiry);
                 }
             }
         }
@@ -212,16 +220,17 @@ impl ServiceAddresses {
         tasks.wait().await;
     }
 
-    fn note(&self, node: NodeId, claim: Claim) {
+    fn note(&self, cluster: &Cluster, node: NodeId, claim: Claim) {
+        let expiry = Instant::now() + FRESH + cluster.latency().for_retransmission();
         self.claims
             .lock()
-            .insert((claim.address, node), (claim, Instant::now()));
+            .insert((claim.address, node), (claim, expiry));
     }
 
     /// Notes the claim of this node, and sends it to the others.
     fn tell(&self, cluster: &Cluster, claim: Claim) {
         claim.tell(cluster);
-        self.note(cluster.node_id(), claim);
+        self.note(cluster, cluster.node_id(), claim);
     }
 
     /// The claims of live peers.
@@ -236,6 +245,6 @@ impl ServiceAddresses {
 
 fn fresh(claims: &Claims, address: IpAddr) -> impl Iterator<Item = (NodeId, &Claim)> {
     let all = claims.range((address, NodeId(0))..=(address, NodeId(u64::MAX)));
-    all.filter(|(_, (_, at))| at.elapsed() < FRESH)
+    all.filter(|(_, (_, expiry))| Instant::now() < *expiry)
         .map(|((_, node), (claim, _))| (*node, claim))
 }

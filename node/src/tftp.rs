@@ -29,6 +29,7 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::AbortOnDropHandle;
 
 use crate::boot::{self, Tree};
+use crate::reachability::probe::{TFTP_PROBE, TFTP_PROBE_ANSWER, routable_address};
 use crate::service_address::{Service, ServiceAddresses};
 use block_limit::BlockLimit;
 use transfer::{Active, Handler};
@@ -226,7 +227,13 @@ impl Servers {
         let mut servers = Vec::new();
         for (worker, socket) in self.workers.iter().zip(sockets) {
             let block_limit = self.block_limit.clone();
+            let probed = socket.try_clone()?;
             let rewrite = move |packet: &[u8], client| {
+                if packet == TFTP_PROBE {
+                    // The peer asks again.
+                    let _ = probed.send_to(TFTP_PROBE_ANSWER, client);
+                    return None;
+                }
                 transfer::rewrite_request(packet, address, client, &block_limit)
             };
             let handler = Handler::new(self.tree.clone(), self.active.clone());
@@ -282,11 +289,6 @@ fn socket_for(address: SocketAddr) -> io::Result<Socket> {
 /// All addresses of this node that can be listened on without naming an interface.
 fn own_addresses() -> io::Result<BTreeSet<IpAddr>> {
     let interfaces = nix::ifaddrs::getifaddrs()?;
-    let addresses = interfaces.filter_map(|interface| {
-        let address = interface.address?;
-        let v4 = address.as_sockaddr_in().map(|v4| IpAddr::V4(v4.ip()));
-        let v6 = address.as_sockaddr_in6().map(|v6| v6.ip());
-        v4.or(v6.filter(|ip| !ip.is_unicast_link_local()).map(IpAddr::V6))
-    });
+    let addresses = interfaces.filter_map(|interface| routable_address(&interface));
     Ok(addresses.collect())
 }

@@ -1,6 +1,7 @@
 //! The one handle on the cluster, which puts the parts of a node together.
 
 mod health;
+mod without_quorum;
 
 use std::io;
 use std::net::IpAddr;
@@ -38,7 +39,7 @@ use crate::questions::{Answerer, Questions};
 use crate::reads::Reads;
 use crate::rollback::Rollback;
 use crate::secrets::Secrets;
-use crate::status::{self, Peer, Status};
+use crate::status::{self, Peer, Status, UnreachableAddresses};
 use crate::upgrade::{self, Schemas, Upgrade};
 use crate::wire::proto::{self, manage_request::Change};
 use crate::{Error, backup, cluster_time, time_correction, tls};
@@ -62,6 +63,7 @@ pub struct Parts {
     pub health: Arc<HealthMonitor>,
     pub rollback: Arc<Rollback>,
     pub fork_guard: Arc<ForkGuard>,
+    pub unreachable: UnreachableAddresses,
     /// The stop, once it has begun. All callers wait for the same one.
     pub stopped: OnceCell<()>,
 }
@@ -280,6 +282,10 @@ impl Cluster {
     /// Removes a node, by name or number, for good.
     pub async fn remove(&self, node: &str, author: impl Into<Author>) -> Result<(), Error> {
         let id = self.find(node)?;
+        if !self.is_leader() {
+            // A leader of 0.6.0 does not check this.
+            self.parts.membership.check_files_stay(id.0).await?;
+        }
         let change = Change::Remove(id.0);
         self.parts.membership.request(change, author.into()).await
     }
@@ -603,6 +609,13 @@ impl Cluster {
         out: impl io::Write,
     ) -> Result<Header, Error> {
         let Parts { node, secrets, .. } = &*self.parts;
-        backup::write(node, secrets, self.blobs(), passphrase, artifacts, out)
+        backup::write(
+            node,
+            secrets,
+            &self.parts.artifacts,
+            passphrase,
+            artifacts,
+            out,
+        )
     }
 }

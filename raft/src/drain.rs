@@ -201,7 +201,7 @@ impl Drain {
     /// Refuses when the other healthy voters would be no majority without this node.
     async fn check_majority(&self) -> Result<(), Error> {
         let node = &self.node;
-        let deadline = Instant::now() + RECOVERING;
+        let deadline = Instant::now() + RECOVERING + node.latency().for_read();
         loop {
             let view = node.view();
             let is_live = |peer| node.peers.is_live(peer);
@@ -261,7 +261,7 @@ impl Drain {
         let asked = live.map(|(id, name)| async move {
             let mut fast = node.links.to(id)?.fast;
             let call = fast.is_draining(proto::IsDrainingRequest {});
-            match tokio::time::timeout(ASKING, call).await {
+            match tokio::time::timeout(ASKING + node.latency().for_retransmission(), call).await {
                 Ok(Ok(reply)) if reply.get_ref().draining => Err(Error::Refused(format!(
                     "node `{name}` is draining, and two nodes must not drain at the same time; wait until it has \
                      been restarted, or run `muster cluster drain {name} --end`"

@@ -119,6 +119,8 @@ impl Heartbeats {
             holdings: Some(self.sources.artifacts.mark()),
             address: node.options.peer_address().to_string(),
             replication: Some(self.sources.health.report(&view)),
+            synced_revision: self.sources.promises.synced_revision().0,
+            measurements: Some(node.measurements_of(node.id.0).into()),
         };
         proto::Beat {
             beat: Some(Kind::Status(status)),
@@ -190,6 +192,7 @@ impl Heartbeats {
                 _ = ticks.tick() => {}
             }
             node.peers.refresh();
+            node.refresh_latency();
             node.minority.note(node.has_quorum());
             digests::compare(node, &self.sources.drain);
             if let Some(set_back) = node.memory.read_unless_busy(State::time_set_back) {

@@ -22,6 +22,9 @@ pub const RESTORING: &str = "restoring";
 /// The file with the [`Identity`].
 pub const IDENTITY_FILE: &str = "node.json";
 
+/// The file with the [`Successor`].
+const SUCCESSOR_FILE: &str = "successor.json";
+
 /// Who this node is. Written last when a directory is set up.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -41,6 +44,16 @@ impl Identity {
     pub fn mark(&self) -> String {
         format!("{} {}", self.cluster_id, self.node_id)
     }
+}
+
+/// A recovered cluster for which this node has stopped.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Successor {
+    pub cluster: Uuid,
+    /// What the node has noted as the reason why it is out of service.
+    pub reason: String,
+    /// Whether a person has put the node back into service.
+    pub is_overruled: bool,
 }
 
 /// The files of a data directory.
@@ -195,6 +208,39 @@ impl Files {
     /// Notes why the answers of this node cannot be trusted. From then on it does not start.
     pub fn set_diverged(&self, why: &str) -> Result<(), Error> {
         self.write("diverged", format!("{why}\n").as_bytes(), 0o644)
+    }
+
+    /// Lets the node start again.
+    pub fn clear_diverged(&self) -> Result<(), Error> {
+        let path = self.dir.join("diverged");
+        fs::remove_file(&path).map_err(Error::io(format!("cannot remove {}", path.display())))
+    }
+
+    /// The recovered cluster for which this node has stopped last.
+    pub fn successor(&self) -> Result<Option<Successor>, Error> {
+        let parsed = self
+            .read(SUCCESSOR_FILE)?
+            .map(|text| serde_json::from_slice(&text));
+        parsed
+            .transpose()
+            .map_err(|error| self.bad(SUCCESSOR_FILE, error))
+    }
+
+    /// Writes it.
+    pub fn set_successor(&self, successor: &Successor) -> Result<(), Error> {
+        let text = serde_json::to_vec_pretty(successor)
+            .map_err(|error| self.bad(SUCCESSOR_FILE, error))?;
+        self.write(SUCCESSOR_FILE, &text, 0o644)
+    }
+
+    /// The proof that this node was recovered from a cluster.
+    pub fn recovery_proof(&self, old_cluster: Uuid) -> Result<Option<Vec<u8>>, Error> {
+        self.read(&format!("recovered-from-{old_cluster}"))
+    }
+
+    /// Writes it.
+    pub fn set_recovery_proof(&self, old_cluster: Uuid, proof: &[u8]) -> Result<(), Error> {
+        self.write(&format!("recovered-from-{old_cluster}"), proof, 0o600)
     }
 
     /// What is wrong with one of them.

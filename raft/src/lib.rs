@@ -11,6 +11,7 @@ mod disk;
 mod error;
 mod host;
 mod identity;
+mod latency;
 mod options;
 mod passwords;
 mod telemetry;
@@ -37,6 +38,9 @@ mod credentials;
 mod keyring;
 mod secrets;
 
+// Files, which are copied outside the log.
+mod artifacts;
+
 // Who belongs to the cluster, and who leads it.
 mod drain;
 mod health;
@@ -46,8 +50,7 @@ mod rollback;
 mod status;
 mod upgrade;
 
-// What a node holds and promises, and what nodes tell each other.
-mod artifacts;
+// What a node promises, and what nodes tell each other.
 mod copies;
 mod digests;
 mod fork;
@@ -55,6 +58,7 @@ mod heartbeat;
 mod lease_promises;
 mod questions;
 mod requests;
+mod superseded;
 
 // Backups, and new clusters that are made of the data of old ones.
 mod backup;
@@ -70,7 +74,10 @@ mod start;
 #[cfg(feature = "test-support")]
 pub mod test_support;
 
-pub use artifacts::{Arriving, ArtifactWriter, Kept, Placement, UPLOAD_KEPT, Upload, UploadNote};
+pub use artifacts::{
+    Arriving, ArtifactWriter, Kept, LastCopies, LastCopy, Placement, UPLOAD_KEPT, Upload,
+    UploadNote,
+};
 pub use backup::{Backup, Restored, check_passphrase, restore};
 pub use cluster::Cluster;
 pub use credentials::{is_peer_name, site_names};
@@ -80,6 +87,7 @@ pub use error::Error;
 pub use follow::Follow;
 pub use identity::{belongs_to_cluster, certified_address};
 pub use keyring::{Digester, Keyring, Purpose};
+pub use latency::Latency;
 pub use lease_promises::{Hold, Keeper, VouchedByAll};
 pub use muster_storage::backup::{ArtifactNote, Header};
 pub use muster_storage::state::Gone;
@@ -88,9 +96,9 @@ pub use options::{Limits, Options, Start, Timing};
 pub use passwords::derive_from_password;
 pub use proposals::Author;
 pub use questions::Answerer;
-pub use recover::{Loss, Survivor};
+pub use recover::{Loss, Survivor, reinstate};
 pub use refound::Refounded;
-pub use status::{NodeStatus, Peer, Role, Status};
+pub use status::{NodeStatus, Peer, Role, Status, UnreachableAddresses};
 pub use store::{Damage, Inspection, damages};
 pub use telemetry::describe_metrics;
 pub use threads::{run_aside, runtime};

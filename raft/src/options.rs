@@ -62,9 +62,11 @@ pub enum Start {
 pub struct Timing {
     /// Between two heartbeats of the leader.
     pub heartbeat: u64,
-    /// A follower that hears nothing for this long stands for election, at the latest after twice
-    /// as long. Until then no voter elects another leader, but one whose process is seen to have
-    /// ended is succeeded at once.
+    /// A follower that hears nothing for this long stands for election; on slow disks and links it waits longer. Until
+    /// then no voter elects another leader, but one whose process is seen to have ended is succeeded at once.
+    ///
+    /// It is also the leader's lease, without which it takes no writes. Only one heartbeat is in flight, so the lease
+    /// must outlast two round trips.
     pub election: u64,
 }
 
@@ -72,7 +74,7 @@ impl Default for Timing {
     fn default() -> Self {
         Self {
             heartbeat: 60,
-            election: 400,
+            election: 800,
         }
     }
 }
@@ -148,17 +150,15 @@ impl Options {
         let config = Config {
             cluster_name: "muster".into(),
             heartbeat_interval: heartbeat,
-            // The longest is at the same time the lease of the last leader that was heard, after
-            // which a follower waits for its own time-out.
-            election_timeout_min: (election / 4).max(heartbeat.saturating_add(1)),
+            // `election_timer` starts the elections. The maximum is the leader's lease, and the minimum is the time that a
+            // successor has to sync its log in a hand-over.
+            election_timeout_min: election.saturating_sub(1),
             election_timeout_max: election,
             // A former leader that restarts must not campaign before its peers can tell it that it was rolled back.
             enable_leader_restore: Some(false),
             enable_pre_vote: Some(true),
             // Otherwise a leader never sends a follower again what that follower has lost. `crate::rollback` makes it safe.
             allow_log_reversion: Some(true),
-            // A leader that can send but not hear must let others be elected.
-            quorum_loss_probe_interval: Some(election.saturating_mul(2)),
             snapshot_policy: SnapshotPolicy::LogsSinceLast(snapshot_every),
             max_in_snapshot_log_to_keep: keep,
             purge_batch_size: (keep / 10).clamp(1, 10_000),

@@ -63,7 +63,8 @@ async fn run(node: Arc<Node>, mut queue: mpsc::Receiver<Waiter>) {
     let mut waiting = Vec::new();
     while queue.recv_many(&mut waiting, WAITING_MAX).await > 0 {
         let start = Instant::now();
-        let confirmed = tokio::time::timeout(ROUND, round(&node)).await == Ok(true);
+        let patience = ROUND + node.latency().for_read();
+        let confirmed = tokio::time::timeout(patience, round(&node)).await == Ok(true);
         if confirmed {
             metrics::histogram!("muster_raft_read_index_seconds").record(start.elapsed());
         } else {

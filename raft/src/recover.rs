@@ -12,12 +12,15 @@ use std::path::{Path, PathBuf};
 
 use muster_storage::model::Member;
 use muster_storage::{Revision, State, Timestamp};
+use prost::Message;
 use uuid::Uuid;
 
 use crate::Error;
 use crate::identity::{Files, Identity, RECOVERED};
 use crate::refound::{NewMember, Refounded, refound, write_rows};
 use crate::store::Inspection;
+use crate::tls::{KeySuccession, NodeKey, RecoveryClaim};
+use crate::wire::proto::RecoveryProof;
 use owner::OwnerKeeper;
 
 /// The files and directories of a node, in the order in which they are moved aside. Without the
@@ -60,6 +63,8 @@ pub struct Loss {
     pub at: Timestamp,
     /// The members that are given up.
     pub given_up: Vec<Member>,
+    /// Whether it still has its key, with which it can make those members stop.
+    pub can_stop_others: bool,
 }
 
 impl Survivor {
@@ -103,7 +108,22 @@ impl Survivor {
             revision: self.state.revision(),
             at: self.state.time(),
             given_up: others.cloned().collect(),
+            can_stop_others: self.proof().is_some(),
         })
+    }
+
+    /// None if the key is lost. That must not prevent the recovery.
+    fn proof(&self) -> Option<RecoveryProof> {
+        let key = NodeKey::from_pem(&self.files.node_key().ok()??).ok()?;
+        let succession = self
+            .files
+            .succession()
+            .and_then(|text| KeySuccession::parse(&text, key.hash().0));
+        let claim = RecoveryClaim {
+            cluster: self.identity.cluster_id,
+            member: self.identity.node_id,
+        };
+        claim.sign(&key, &succession.unwrap_or_default()).ok()
     }
 
     /// Makes the directory a new cluster of this node alone. The old data is put aside below it, in
@@ -120,6 +140,10 @@ impl Survivor {
         if prepared.exists() {
             fs::remove_dir_all(&prepared).map_err(doing())?;
         }
+        if let Some(proof) = self.proof() {
+            self.files
+                .set_recovery_proof(self.identity.cluster_id, &proof.encode_to_vec())?;
+        }
         let member = NewMember::like(&self.member);
         write_rows(&prepared, &self.state)?;
         let refounded = refound(&prepared, self.state, last, &keyring, member, Vec::new())?;
@@ -131,6 +155,30 @@ impl Survivor {
         swap(&dir, &aside)?;
         Ok((refounded, aside))
     }
+}
+
+/// Lets a node start again that has stopped for a recovered cluster. Returns that cluster, which it ignores from now on.
+pub fn reinstate(dir: &Path) -> Result<Uuid, Error> {
+    let files = Files::at(dir);
+    files
+        .identity()?
+        .ok_or_else(|| Error::NoCluster(dir.to_owned()))?;
+    let mut successor = match (files.successor()?, files.diverged()?) {
+        (Some(successor), Some(reason)) if successor.reason == reason => successor,
+        (_, Some(reason)) => return Err(Error::Diverged(reason)),
+        (Some(successor), None) if successor.is_overruled => return Ok(successor.cluster),
+        (_, None) => {
+            return Err(Error::Refused(
+                "this node has not stopped for a recovered cluster, so nothing was changed"
+                    .to_owned(),
+            ));
+        }
+    };
+    let _owner = OwnerKeeper::new(dir);
+    successor.is_overruled = true;
+    files.set_successor(&successor)?;
+    files.clear_diverged()?;
+    Ok(successor.cluster)
 }
 
 /// Goes on where a swap was interrupted.

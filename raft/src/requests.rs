@@ -57,7 +57,7 @@ pub async fn reach<T, F: Future<Output = Result<Response<T>, Status>>>(
         )));
     }
     let asked = ask(node.links.to(to.0)?);
-    match tokio::time::timeout(DEADLINE, asked).await {
+    match tokio::time::timeout(DEADLINE + node.latency().for_election(), asked).await {
         Ok(Ok(answer)) => Ok((name, answer.into_inner())),
         Ok(Err(status)) => Err(Error::Refused(no_answer(&name, hints, &status))),
         Err(_) => Err(Error::Timeout),

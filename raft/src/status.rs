@@ -1,14 +1,18 @@
 //! What a node can say about the cluster.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, Ipv4Addr};
+use std::time::Duration;
 
 use muster_storage::model::Member;
 use muster_storage::{NodeId, Revision};
+use parking_lot::Mutex;
 use serde::Serialize;
 use uuid::Uuid;
 
 use crate::drain::Transfers;
 use crate::health::{HealthMonitor, health_of_peer};
+use crate::latency::Latency;
 use crate::node::{Contact, Health, HealthState, Node};
 use crate::wire::proto;
 
@@ -27,6 +31,40 @@ pub struct Status {
     pub nodes: Vec<NodeStatus>,
     /// Broken network paths between nodes that are healthy, because they do not need them now.
     pub broken_paths: Vec<String>,
+}
+
+impl Status {
+    /// The disks and links that are close to [`Latency::LIMIT`] or beyond it, in words.
+    pub fn latency_warnings(&self) -> Vec<String> {
+        let mut warnings = Vec::new();
+        // Both ends measure a link.
+        let mut links = BTreeMap::<[&String; 2], Duration>::new();
+        for node in &self.nodes {
+            if let Some(sync) = node.sync.filter(|sync| *sync > Latency::WARNING.sync) {
+                warnings.push(format!(
+                    "a disk sync on node `{}` takes {} ms; failover is supported up to {} ms",
+                    node.name,
+                    sync.as_millis(),
+                    Latency::LIMIT.sync.as_millis()
+                ));
+            }
+            for (peer, round_trip) in &node.round_trips {
+                let slowest = links
+                    .entry([peer.min(&node.name), peer.max(&node.name)])
+                    .or_default();
+                *slowest = (*slowest).max(*round_trip);
+            }
+        }
+        links.retain(|_, round_trip| *round_trip > Latency::WARNING.round_trip);
+        warnings.extend(links.into_iter().map(|([one, other], round_trip)| {
+            format!(
+                "a round trip between nodes `{one}` and `{other}` takes {} ms; failover is supported up to {} ms",
+                round_trip.as_millis(),
+                Latency::LIMIT.round_trip.as_millis()
+            )
+        }));
+        warnings
+    }
 }
 
 /// A member as one node sees it.
@@ -58,6 +96,10 @@ pub struct NodeStatus {
     pub draining: bool,
     /// TFTP transfers that run on it, and open HTTP boot connections; absent when it does not say.
     pub transfers: Option<u64>,
+    /// How long its last disk syncs have taken.
+    pub sync: Option<Duration>,
+    /// The round trips to its live peers, by their names.
+    pub round_trips: BTreeMap<String, Duration>,
 }
 
 /// Whether a member votes.
@@ -93,6 +135,22 @@ pub struct Peer {
     pub draining: bool,
     /// Whether it is this node.
     pub own: bool,
+}
+
+/// The addresses of nodes at which machines get no answer. Boot scripts name those nodes last.
+#[derive(Debug, Default)]
+pub struct UnreachableAddresses(Mutex<BTreeSet<IpAddr>>);
+
+impl UnreachableAddresses {
+    /// Replaces all of them.
+    pub fn set(&self, addresses: BTreeSet<IpAddr>) {
+        *self.0.lock() = addresses;
+    }
+
+    /// Whether this is one of them.
+    pub fn contains(&self, address: IpAddr) -> bool {
+        self.0.lock().contains(&address)
+    }
 }
 
 /// All members with what is needed to reach them.
@@ -138,6 +196,10 @@ pub fn of(node: &Node, monitor: &HealthMonitor, transfers: &Transfers) -> Status
             true => Role::Voter,
             false => Role::Learner,
         };
+        let (sync, round_trips) = (
+            node.measurements_of(member.id.0).sync,
+            round_trips_of(node, member.id),
+        );
         if member.id == node.id {
             // The record of this node may still say what held before it was started.
             return NodeStatus {
@@ -154,6 +216,8 @@ pub fn of(node: &Node, monitor: &HealthMonitor, transfers: &Transfers) -> Status
                 fault: node.fault(),
                 draining: *node.draining.borrow(),
                 transfers: Some(transfers.running()),
+                sync,
+                round_trips,
             };
         }
         let said = contact.as_ref().map(|contact| &contact.status);
@@ -170,6 +234,8 @@ pub fn of(node: &Node, monitor: &HealthMonitor, transfers: &Transfers) -> Status
             fault: fault_of(node, member.id, said),
             draining: node.peers.is_draining(member.id.0),
             transfers: said.and_then(|said| said.transfers),
+            sync,
+            round_trips,
             id: member.id,
             name: member.name,
             address: member.address,
@@ -184,6 +250,15 @@ pub fn of(node: &Node, monitor: &HealthMonitor, transfers: &Transfers) -> Status
         quorum: node.has_quorum() && own_health.state != HealthState::CannotCommit,
         nodes: nodes.collect(),
     }
+}
+
+fn round_trips_of(node: &Node, member: NodeId) -> BTreeMap<String, Duration> {
+    let round_trips = node.measurements_of(member.0).round_trips;
+    node.memory.roster(|roster| {
+        let named =
+            |(peer, round_trip)| Some((roster.member(NodeId(peer))?.name.clone(), round_trip));
+        round_trips.into_iter().filter_map(named).collect()
+    })
 }
 
 /// The broken paths between nodes that are healthy all the same, in words. They matter when the leader changes.

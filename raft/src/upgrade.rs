@@ -203,6 +203,8 @@ mod tests {
             health: Health::HEALTHY,
             fault: None,
             draining: false,
+            sync: None,
+            round_trips: Default::default(),
             transfers: Some(0),
         }
     }

@@ -10,12 +10,27 @@ use crate::nodes::{NodeView, reached_at};
 /// Minimal systems have neither curl nor wget, but all have bash. The digest makes plain HTTP safe.
 const FETCH: &str = r#"get() { curl -fsS -m 120 --noproxy "*" -o "$f" "$1" || no_proxy=$h wget -q -T 60 -O "$f" "$1" || bash -c "exec 3<>/dev/tcp/$h/$p && printf \"GET /${1#*//*/} HTTP/1.0\r\n\r\n\" >&3 && while read -r l <&3 && [ \${#l} -gt 1 ]; do :; done && cat <&3" >"$f"; }"#;
 
-/// The URLs of the TLS ports of all members, also of those that are down, as a client reaches them.
+/// The URLs of the TLS ports of all members, also of those that are down, as a client reaches them. Then those of the
+/// virtual IPs in the same networks, which outlast a restore on hosts with other addresses.
 pub fn node_urls(state: &State, client: Option<IpAddr>) -> Vec<String> {
-    let sockets = state
+    let mut sockets: Vec<SocketAddr> = state
         .members()
-        .map(|it| SocketAddr::new(reached_at(state, it, client), it.api_port));
-    sockets.map(|it| format!("https://{it}")).collect()
+        .map(|member| SocketAddr::new(reached_at(state, member, client), member.api_port))
+        .collect();
+    for virtual_ip in state.virtual_ips() {
+        let is_routed = virtual_ip.prefix_len() == virtual_ip.max_prefix_len();
+        let is_beside = |socket: &&SocketAddr| {
+            virtual_ip.contains(&socket.ip())
+                || (is_routed && socket.is_ipv4() == virtual_ip.addr().is_ipv4())
+        };
+        if let Some(port) = sockets.iter().find(is_beside).map(SocketAddr::port) {
+            sockets.push(SocketAddr::new(virtual_ip.addr(), port));
+        }
+    }
+    sockets
+        .iter()
+        .map(|socket| format!("https://{socket}"))
+        .collect()
 }
 
 /// Whether the cluster has the agent for this architecture.

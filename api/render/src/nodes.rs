@@ -57,14 +57,14 @@ impl NodeView {
     }
 }
 
-/// This node, and all live nodes: this one first, and those that are about to stop last. Each is where
+/// This node, and all live nodes: this one first, and those that are about to stop or unreachable last. Each is where
 /// a client with this address reaches it: at its address in the client's own network, if it has one
 /// there, else at the one that it says.
 pub fn nodes_for(cluster: &Cluster, client: Option<IpAddr>) -> (NodeView, Vec<NodeView>) {
     let mut peers = cluster.peers();
     peers.retain(|peer| peer.live || peer.own);
     peers.sort_by_key(|peer| (peer.draining, !peer.own, peer.id));
-    let views: Vec<NodeView> = cluster.read(|state| {
+    let mut views: Vec<NodeView> = cluster.read(|state| {
         let views = peers.into_iter().map(|peer| NodeView {
             address: state
                 .member(peer.id)
@@ -74,6 +74,7 @@ pub fn nodes_for(cluster: &Cluster, client: Option<IpAddr>) -> (NodeView, Vec<No
         });
         views.collect()
     });
+    put_unreachable_last(cluster, &mut views);
     let own = |view: &&NodeView| view.name == cluster.node_name();
     let this = views.iter().find(own).cloned().unwrap_or_else(|| NodeView {
         // Only while this node is not a member any more.
@@ -82,6 +83,12 @@ pub fn nodes_for(cluster: &Cluster, client: Option<IpAddr>) -> (NodeView, Vec<No
         boot_port: 0,
     });
     (this, views)
+}
+
+/// Moves the nodes that do not answer the probes of their peers to the end. They stay in the list, because a firewall may
+/// treat machines differently.
+pub fn put_unreachable_last(cluster: &Cluster, nodes: &mut [NodeView]) {
+    nodes.sort_by_cached_key(|node| cluster.unreachable_addresses().contains(node.address));
 }
 
 /// The address of a member in the network of a client, or else the one that it advertises.

@@ -26,7 +26,7 @@ pub mod trial;
 mod variables;
 mod worker;
 
-pub use crate::nodes::{NodeView, nodes_for};
+pub use crate::nodes::{NodeView, nodes_for, put_unreachable_last};
 pub use compile::{Compiled, Problem, Sources, compile};
 pub use context::RenderContext;
 pub use option_token::options_with_token;

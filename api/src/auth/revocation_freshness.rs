@@ -63,8 +63,7 @@ pub async fn catches_up(app: &App) -> bool {
 
 async fn read_within(app: &App, wait: Duration) -> bool {
     let began = Some(Instant::now());
-    let read = tokio::time::timeout(wait, app.cluster.read_linear(|_| ())).await;
-    let is_confirmed = matches!(read, Ok(Ok(())));
+    let is_confirmed = app.cluster.catches_up_within(wait).await;
     if is_confirmed {
         let mut last = app.auth.confirmed.0.lock();
         *last = began.max(*last);

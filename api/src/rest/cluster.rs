@@ -60,11 +60,28 @@ async fn status(State(app): State<Shared>) -> Json<Cluster> {
         quorum: status.quorum,
         schema: app.cluster.read(muster_storage::State::schema),
         minority_since: app.node.minority_since().map(Into::into),
+        minority_dhcp: app
+            .node
+            .minority_since()
+            .map(|_| app.cluster.dhcp_without_quorum().to_owned()),
+        unconfirmed_nodes: app.cluster.read(|state| {
+            state
+                .unconfirmed_nodes()
+                .iter()
+                .map(|removed| removed.name.clone())
+                .collect()
+        }),
         nodes: nodes.collect(),
         service_addresses: app.node.service_addresses(),
         console_url: app
             .cluster
             .read(|state| Some(state.member(app.cluster.node_id())?.console_url())),
+        warnings: [
+            app.node.reachability_warnings(),
+            status.latency_warnings(),
+            app.cluster.reservation_warnings(),
+        ]
+        .concat(),
     })
 }
 
@@ -197,7 +214,12 @@ async fn upgrade(
             .warnings
             .extend(prepare::told(&app.cluster.read(prepare::changed_rules)));
     }
+    let impact = match upgrade.left.first().map(|name| app.cluster.find(name)) {
+        Some(Ok(next)) => nodes::impact(&app, next).await.warnings,
+        _ => Vec::new(),
+    };
     Json(Upgrade {
+        impact,
         to: upgrade.to,
         schema: upgrade.schema,
         supported_schema: upgrade.supported,

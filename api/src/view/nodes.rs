@@ -1,6 +1,7 @@
 //! The JSON form of nodes: their records, and their current status.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use muster_raft::{Cluster, NodeStatus, Role};
 use muster_storage::NodeId;
@@ -35,9 +36,20 @@ pub fn node_status(node: &NodeStatus, leader: Option<NodeId>) -> ClusterNode {
             fault: node.fault.clone(),
             draining: node.draining,
             transfers: node.transfers,
+            sync_ms: node.sync.map(millis),
+            round_trips_ms: node
+                .round_trips
+                .iter()
+                .map(|(peer, round_trip)| (peer.clone(), millis(*round_trip)))
+                .collect(),
         },
         revision: node.revision.map(|revision| revision.0),
     }
+}
+
+/// Milliseconds with one decimal.
+fn millis(duration: Duration) -> f64 {
+    (duration.as_secs_f64() * 10_000.0).round() / 10.0
 }
 
 /// All nodes by name. `revision` belongs to the record of the node. `applied_revision` is what the node has

@@ -1,5 +1,7 @@
 //! The cluster and its nodes: status, membership, upgrades, backups and diagnosis.
 
+use std::collections::BTreeMap;
+
 use muster_model::Mac;
 use muster_model::access::Scope::{Backups, Cluster as Whole, Metrics};
 use muster_model::access::Verb::{Admin, Read, Secrets};
@@ -44,6 +46,8 @@ endpoints! {
     pub const CORRECT_TIME: Endpoint<TimeCorrection, Nothing> = post("/cluster/correct-time", ADMIN);
     /// Replace a dead node with a node that has joined.
     pub const REPLACE_NODE: Endpoint<Done, Replacement> = post("/cluster/replace", ADMIN).refuses(&[404]);
+    /// Confirm that a removed node is powered off for good. Only sites with `reservations_without_quorum` need this.
+    pub const CONFIRM_NODE_OFF: Endpoint<Done, RemovedNode> = post("/cluster/confirm-off", ADMIN).refuses(&[404]);
     /// Renew the key and certificate of a node. Default: all nodes, one after the other.
     pub const RENEW_CERTIFICATES: Endpoint<Done, NodeChoice> = post("/cluster/renew-certificates", ADMIN).refuses(&[404]);
     /// Encrypt all secrets with a new key, and delete the older keys.
@@ -58,7 +62,9 @@ endpoints! {
     pub const LIST_NODES: Endpoint<Page<Node>, (), Paging> = get("/nodes", READ);
     /// A node by name or id.
     pub const GET_NODE: Endpoint<Node> = get("/nodes/{key}", READ);
-    /// Remove a node for good.
+    /// What the site would lack without a node. Ask before you stop or remove it.
+    pub const GET_NODE_IMPACT: Endpoint<NodeImpact> = get("/nodes/{key}/impact", READ);
+    /// Remove a node for good. Refused while it is live and has the last copy of a file.
     pub const DELETE_NODE: Endpoint<Done> = delete("/nodes/{key}", ADMIN).conditional();
     /// Facts about a node and the host that it runs on.
     pub const GET_NODE_FACTS: Endpoint<NodeFacts, (), Probe> = get("/nodes/{key}/facts", READ).refuses(&[409, 504]);
@@ -74,7 +80,7 @@ endpoints! {
 queries! {
     /// Which upgrade.
     pub struct UpgradeQuery {
-        /// The version to upgrade to, such as `0.6.0` or `v0.6.0`. Default: the newest version that any node runs.
+        /// The version to upgrade to, such as `0.7.0` or `v0.7.0`. Default: the newest version that any node runs.
         pub to: Option<String>,
     }
 
@@ -111,6 +117,15 @@ pub struct NodeChoice {
     /// Its name or id.
     #[serde(default)]
     pub node: Option<String>,
+}
+
+/// A node that was removed.
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+#[schemars(example = json!({"node": "n3"}))]
+#[serde(deny_unknown_fields)]
+pub struct RemovedNode {
+    /// The name or id that it had.
+    pub node: String,
 }
 
 /// Which node takes the place of which.
@@ -181,12 +196,38 @@ answers! {
         pub schema: u16 = 3,
         /// Since when this node is in minority mode.
         pub minority_since: Option<Time>,
+        /// Which DHCP clients it serves in minority mode, in words.
+        pub minority_dhcp?: Option<String> = "it grants no new leases, but confirms existing leases",
+        /// The removed nodes of which a person still has to confirm that they are off.
+        pub unconfirmed_nodes?: Vec<String> = ["n3"],
         /// All nodes.
         pub nodes: Vec<ClusterNode>,
         /// The virtual IPs, if the site has any.
         pub service_addresses?: Vec<ServiceAddress>,
         /// The URL of the web console on the node that answers.
         pub console_url?: Option<String> = "https://10.77.0.11:8092/",
+        /// Slow disks and links, nodes that machines do not reach, and blocked addresses of reservations.
+        pub warnings?: Vec<String> = ["node `n2` has no carrier at 10.77.0.12; check its cable and its switch port"],
+    }
+
+    /// What the site would lack without a node.
+    pub struct NodeImpact {
+        /// Whether the node is live, so that the others can still copy its files.
+        pub live: bool,
+        /// The artifacts and journal files that no other live node has.
+        pub last_copies: Vec<LastCopy>,
+        /// These files, and the networks that no other node serves, in words.
+        pub warnings: Vec<String> = ["only node `n1` has `images/base.img`"],
+    }
+
+    /// A file that only one node has.
+    pub struct LastCopy {
+        /// The path of the artifact, or the entries of the journal file.
+        pub name: String = "images/base.img",
+        /// Its size in bytes.
+        pub size: u64 = 1048576,
+        /// How many bytes another node has copied so far.
+        pub copied: u64 = 524288,
     }
 
     /// An address that one live node holds.
@@ -265,6 +306,11 @@ answers! {
         pub draining: bool,
         /// Its running TFTP transfers and open HTTP boot connections.
         pub transfers: Option<u64> = 2,
+        /// How long its last disk syncs have taken, in milliseconds.
+        pub sync_ms?: Option<f64> = 1.2,
+        /// The round trip to each live peer, in milliseconds, by the name of the peer.
+        #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+        pub round_trips_ms: BTreeMap<String, f64>,
     }
 
     /// What the cluster has stored about a node. Its events have these fields.
@@ -325,6 +371,8 @@ answers! {
         pub not_now: Vec<String> = ["node `n2` is not live"],
         /// Why `to` cannot be the next version of this cluster.
         pub warnings?: Vec<String> = ["`latest` is not a version"],
+        /// What the site lacks while the next node is down.
+        pub impact?: Vec<String> = ["only node `n1` has `images/base.img`"],
     }
 
     /// The end of an upgrade.

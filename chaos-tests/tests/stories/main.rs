@@ -105,3 +105,12 @@ fn wait_alone(cluster: &Cluster, node: usize) -> Result<()> {
         Ok((cluster.node(node).cli(&call)?.code == 5).then_some(()))
     })
 }
+
+/// Waits until the doctor has a finding with this text.
+fn wait_finding(cluster: &Cluster, text: &str) -> Result<()> {
+    wait_until(text, TIMEOUT, || {
+        let findings = cluster.cli(&["doctor"])?.stdout;
+        ensure!(findings.contains(text), "{findings}");
+        Ok(Some(()))
+    })
+}

@@ -2,10 +2,12 @@
 
 use std::fs;
 use std::net::{Ipv4Addr, UdpSocket};
+use std::time::Instant;
 
 use anyhow::{Context, Result, ensure};
 use dhcproto::v4::{DhcpOption, MessageType};
 use muster_chaos::clients::dhcp::{Client, Port};
+use muster_chaos::clients::ethernet::PacketSocket;
 use muster_chaos::clients::one_address::OneAddress;
 use muster_chaos::clients::tftp::{self, Settings, Transfer};
 use muster_chaos::faults::clock::WallClock;
@@ -19,7 +21,7 @@ use rand::rngs::StdRng;
 use rand::{RngExt as _, SeedableRng as _};
 use serde_json::Value;
 
-use crate::{MAC, TIMEOUT, wait_alone, with_logs};
+use crate::{MAC, TIMEOUT, wait_alone, wait_finding, with_logs};
 
 const CLIENT: Ipv4Addr = Ipv4Addr::new(10, 77, 0, 5);
 
@@ -35,15 +37,6 @@ fn on_site(nodes: u8, story: impl FnOnce(&Cluster) -> Result<()>) -> Result<()> 
 fn wait_moved_from(cluster: &Cluster, node: usize) -> Result<()> {
     wait_until("the address to move", TIMEOUT, || {
         Ok((holder(cluster)? != node).then_some(()))
-    })
-}
-
-/// Waits until the doctor has a finding with this text.
-fn wait_finding(cluster: &Cluster, text: &str) -> Result<()> {
-    wait_until(text, TIMEOUT, || {
-        let findings = cluster.cli(&["doctor"])?.stdout;
-        ensure!(findings.contains(text), "{findings}");
-        Ok(Some(()))
     })
 }
 
@@ -85,6 +78,38 @@ fn the_address_moves_when_its_holder_is_killed_hangs_or_is_cut_off() -> Result<(
                     .then_some(()),
             )
         })
+    })
+}
+
+/// UEFI follows every announcement, and would begin a transfer at one holder and acknowledge it at the other.
+#[test]
+#[ignore = "needs the lab"]
+fn in_a_split_only_the_holder_with_the_quorum_goes_on_announcing() -> Result<()> {
+    /// One comes each second.
+    const ANNOUNCEMENTS: usize = 25;
+    on_site(3, |cluster| {
+        let alone = holder(cluster)?;
+        let _cut = network::cut_from_peers(cluster, alone)?;
+        wait_alone(cluster, alone)?;
+        wait_taken_by_another(cluster, alone)?;
+        let socket = PacketSocket::open(&cluster.lab().host("listener", None)?)?;
+        let (mut senders, deadline) = (Vec::new(), Instant::now() + TIMEOUT);
+        while senders.len() < ANNOUNCEMENTS {
+            let frame = socket
+                .receive_frame(deadline)?
+                .context("nobody announces the address")?;
+            let is_arp = frame.get(12..14) == Some(&[8, 6]);
+            if is_arp && frame.get(28..32) == Some(&ADDRESS.octets()) {
+                senders.push(frame[6..12].to_vec());
+            }
+        }
+        senders.dedup();
+        ensure!(senders.len() == 1, "{senders:02x?}");
+        ensure!(
+            hosts(cluster)?.contains(&alone),
+            "the lone node serves no more"
+        );
+        Ok(())
     })
 }
 

@@ -5,9 +5,9 @@ use std::time::Duration;
 use clap::Subcommand;
 use muster_client::{Call, Payload};
 use muster_types::cluster::{
-    CORRECT_TIME, CREATE_JOIN_TOKEN, Cluster, ClusterNode, DELETE_NODE, END_DRAIN, GET_CLUSTER,
-    NewJoinToken, NodeChoice, Nothing, RENEW_CERTIFICATES, REPLACE_NODE, REVOKE_JOIN_TOKENS,
-    ROTATE_KEYS, Replacement, ServiceAddress, TRANSFER_LEADERSHIP,
+    CONFIRM_NODE_OFF, CORRECT_TIME, CREATE_JOIN_TOKEN, Cluster, ClusterNode, END_DRAIN,
+    GET_CLUSTER, NewJoinToken, NodeChoice, Nothing, RENEW_CERTIFICATES, REPLACE_NODE,
+    REVOKE_JOIN_TOKENS, ROTATE_KEYS, RemovedNode, Replacement, ServiceAddress, TRANSFER_LEADERSHIP,
 };
 use serde_json::json;
 
@@ -15,7 +15,7 @@ use super::drill::DrillCommand;
 use super::duration::duration;
 use super::output::{aligned, table};
 use super::upgrade::UpgradeCommand;
-use super::{Context, Error, upgrade};
+use super::{Context, Error, node_removal, upgrade};
 
 /// `muster cluster`.
 #[derive(Debug, Subcommand)]
@@ -36,19 +36,33 @@ pub enum ClusterCommand {
         revoke: bool,
     },
     /// Remove a node from the cluster for good, whether it is live or not.
+    ///
+    /// If a live node has the last copy of an artifact or a journal file, the command waits until
+    /// another node has copied it. For a dead node, it names the files that are lost.
     Remove {
         /// Name or id of the node.
         node: String,
+        /// Wait for these copies, but not longer than this.
+        #[arg(long, value_name = "TIME", default_value = "1h", value_parser = duration)]
+        wait: Duration,
     },
     /// Replace a node that no longer answers with a node that has joined.
     ///
     /// The command waits until the new node votes, then removes the dead one for good. You can
-    /// repeat it at any time.
+    /// repeat it at any time. It is refused if the dead node has the last copy of a file.
     Replace {
         /// Name or id of the dead node.
         dead: String,
         /// Name or id of the new node.
         new: String,
+    },
+    /// Confirm that a removed node is powered off for good, or that its data is deleted.
+    ///
+    /// With the setting `reservations_without_quorum`, a removed node could go on serving the
+    /// reservations that it knows. Until you confirm, the addresses of changed reservations stay blocked.
+    ConfirmOff {
+        /// Name or id that the node had.
+        node: String,
     },
     /// Transfer leadership to another node.
     Transfer {
@@ -114,14 +128,23 @@ pub async fn run(context: &Context, command: ClusterCommand) -> Result<(), Error
             let call = Call::to(&CREATE_JOIN_TOKEN, &[]).body(&NewJoinToken { ttl_secs });
             printer.text(&format!("{}\n", client.ask(call).await?.token))
         }
-        ClusterCommand::Remove { node } => {
-            client.send(Call::to(&DELETE_NODE, &[&node])).await?;
-            printer.done(&format!("node {node} is removed"))
-        }
+        ClusterCommand::Remove { node, wait } => node_removal::remove(context, &node, wait).await,
         ClusterCommand::Replace { dead, new } => {
             let done = format!("node {new} has replaced node {dead}");
             let call = Call::to(&REPLACE_NODE, &[]).body(&Replacement { dead, new });
             client.send(call).await?;
+            node_removal::remind_of_confirmation(context).await;
+            printer.done(&done)
+        }
+        ClusterCommand::ConfirmOff { node } => {
+            let done = format!("node {node} is confirmed to be off");
+            client
+                .send(
+                    Call::to(&CONFIRM_NODE_OFF, &[])
+                        .body(&RemovedNode { node })
+                        .newer(),
+                )
+                .await?;
             printer.done(&done)
         }
         ClusterCommand::Transfer { node } => {
@@ -172,8 +195,16 @@ pub async fn run(context: &Context, command: ClusterCommand) -> Result<(), Error
             wait,
             end: false,
         } => {
+            let impact = node_removal::impact(context, &node).await?;
+            let warnings = impact.map(|impact| impact.warnings).unwrap_or_default();
+            node_removal::warn(&warnings);
             upgrade::drain(context, &node, wait).await?;
-            printer.done(&format!("node {node} is drained; you can stop it now"))
+            let next = if warnings.is_empty() {
+                "you can stop it now"
+            } else {
+                "read the warnings before you stop it"
+            };
+            printer.done(&format!("node {node} is drained; {next}"))
         }
         ClusterCommand::Upgrade(command) => upgrade::run(context, command).await,
         ClusterCommand::Finalize => upgrade::finalize(context).await,
@@ -229,21 +260,43 @@ fn for_people(status: &Cluster) -> String {
     ];
     let minority = match &status.minority_since {
         Some(since) => format!(
-            "\nminority mode since {since}: this node grants no new leases and writes nothing, but confirms \
-             existing leases"
+            "\nminority mode since {since}: this node writes nothing; {}",
+            status
+                .minority_dhcp
+                .as_deref()
+                .unwrap_or("it grants no new leases")
         ),
         None => String::new(),
     };
     let addresses: String = status.service_addresses.iter().map(holder_lines).collect();
     format!(
-        "cluster {}  leader {}  revision {}  quorum {}{minority}{addresses}\n\n{}{}",
+        "cluster {}  leader {}  revision {}  quorum {}{minority}{addresses}\n\n{}{}{}",
         status.cluster_id.as_deref().unwrap_or("none"),
         leader.map_or("none", |node| &node.name),
         status.revision,
         if status.quorum { "yes" } else { "no" },
         table(&status.nodes, &columns),
         health_lines(&status.nodes),
+        latency_lines(status),
     )
+}
+
+/// The sync time and the round trips of each node, and then the warnings.
+fn latency_lines(status: &Cluster) -> String {
+    let rows = status.nodes.iter().filter_map(|node| {
+        let round_trips = node.status.round_trips_ms.iter();
+        let mut row = vec![
+            format!("{}:", node.identity.name),
+            format!("disk sync {} ms", node.status.sync_ms?),
+        ];
+        row.extend(round_trips.map(|(peer, millis)| format!("round trip to {peer} {millis} ms")));
+        Some(row)
+    });
+    let warnings = status
+        .warnings
+        .iter()
+        .map(|warning| vec![format!("warning: {warning}")]);
+    paragraph(rows.collect()) + &paragraph(warnings.collect())
 }
 
 /// A line for each node that is not healthy. The table has the reason for a fault.
@@ -256,7 +309,12 @@ fn health_lines(nodes: &[ClusterNode]) -> String {
             .filter(|_| node.status.fault.is_none())?;
         Some(vec![format!("{}:", node.identity.name), reason])
     });
-    let lines = aligned(rows.collect());
+    paragraph(rows.collect())
+}
+
+/// Aligned rows after an empty line, or nothing.
+fn paragraph(rows: Vec<Vec<String>>) -> String {
+    let lines = aligned(rows);
     if lines.is_empty() {
         lines
     } else {

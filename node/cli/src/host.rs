@@ -80,7 +80,7 @@ impl RestoreOptions {
     }
 }
 
-/// `muster node`. It works on a stopped or copied data directory, and only `recover` writes to it.
+/// `muster node`. It works on a stopped or copied data directory, and only `recover` and `reinstate` write to it.
 #[derive(Debug, Subcommand)]
 pub enum NodeCommand {
     /// Check all data of the node for damage.
@@ -96,4 +96,9 @@ pub enum NodeCommand {
         #[arg(long)]
         i_know_writes_may_be_lost: bool,
     },
+    /// Let a node start again that has stopped because another member was recovered.
+    ///
+    /// Use this to go on with the old cluster after all. First stop all nodes of the recovered
+    /// cluster: otherwise both lease the same addresses and install the same machines.
+    Reinstate,
 }

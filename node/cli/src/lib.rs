@@ -45,6 +45,7 @@ mod machines;
 mod manual;
 mod media;
 mod moment;
+mod node_removal;
 mod nodes;
 mod older_nodes;
 mod output;

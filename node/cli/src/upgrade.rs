@@ -12,6 +12,7 @@ use serde_json::Value;
 use tokio::time::Instant;
 
 use super::duration::duration;
+use super::node_removal::warn;
 use super::output::table;
 use super::{Context, Error};
 
@@ -111,9 +112,8 @@ pub async fn drain(context: &Context, node: &str, wait: Duration) -> Result<(), 
 async fn look(context: &Context, Wanted { to }: Wanted) -> Result<(Upgrade, Value), Error> {
     let call = Call::to(&GET_UPGRADE, &[]).with(&UpgradeQuery { to });
     let (upgrade, json) = context.client.ask_with_json(call).await?;
-    for warning in &upgrade.warnings {
-        eprintln!("muster: warning: {warning}");
-    }
+    warn(&upgrade.warnings);
+    warn(&upgrade.impact);
     Ok((upgrade, json))
 }
 

@@ -224,7 +224,8 @@ async fn store(cluster: &Cluster, bytes: Vec<u8>) {
         let (sha256, size) =
             tokio::task::spawn_blocking(move || muster_api::journal::store_blob(&node, &bytes))
                 .await??;
-        tokio::time::timeout(SPREAD_WAIT, cluster.spread(sha256, size)).await??;
+        let patience = SPREAD_WAIT + cluster.latency().for_write();
+        tokio::time::timeout(patience, cluster.spread(sha256, size)).await??;
         Ok::<_, Box<dyn std::error::Error + Send + Sync>>(())
     };
     if let Err(error) = stored.await {

@@ -98,10 +98,10 @@ impl BackupDirectory {
         Ok(path)
     }
 
-    /// Deletes all but the newest backups.
-    pub fn prune(&self, keep: usize, now: Timestamp) -> Result<(), DirectoryError> {
+    /// Deletes all but the newest backups, and the `oldest` ones.
+    pub fn prune(&self, keep: usize, oldest: usize, now: Timestamp) -> Result<(), DirectoryError> {
         let mut result = Ok(());
-        for (_, path) in self.list(now)?.iter().rev().skip(keep) {
+        for (_, path) in self.list(now)?.iter().skip(oldest).rev().skip(keep) {
             match fs::remove_file(path) {
                 // Another node that shares the directory was quicker.
                 Err(error) if error.kind() == io::ErrorKind::NotFound => {}
@@ -207,7 +207,14 @@ mod tests {
             fs::write(dir.path().join(name), "").unwrap();
         }
         assert_eq!(own.newest(day(5)).unwrap(), Some(day(4)));
-        own.prune(2, day(5)).unwrap();
+        own.prune(2, 1, day(5)).unwrap();
+        assert_eq!(
+            deleted
+                .each_ref()
+                .map(|name| dir.path().join(name).exists()),
+            [true, false]
+        );
+        own.prune(2, 0, day(5)).unwrap();
         for name in deleted.iter().chain(&kept) {
             assert_eq!(
                 dir.path().join(name).exists(),

@@ -22,7 +22,6 @@ use muster_raft::Cluster;
 use muster_render::{addressee, template};
 use muster_storage::State;
 use muster_storage::model::{LeaseState, Mac, Sha256, SubnetMode};
-use tokio::time::timeout;
 use uuid::Uuid;
 
 use super::isos::Isos;
@@ -253,8 +252,7 @@ impl Tree {
 
     /// Catches up by read-index. Returns whether later reads see everything that was committed before the call.
     async fn confirm(&self, budget: Duration) -> bool {
-        let read = self.cluster.read_linear(|_| ());
-        matches!(timeout(budget, read).await, Ok(Ok(())))
+        self.cluster.catches_up_within(budget).await
     }
 
     /// Catches up if an address should have a lease, and this node knows of none. A node may have acknowledged it

@@ -185,6 +185,7 @@ impl Case {
             holder_lacks: &|_| false,
             boot_port,
             quorum: true,
+            serves_alone: false,
             caught_up: true,
             confirmed: true,
             live: &|_| false,

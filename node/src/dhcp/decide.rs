@@ -38,6 +38,8 @@ pub struct PeerView<'a> {
     pub boot_port: u16,
     /// Whether this node sees a leader that a quorum follows.
     pub quorum: bool,
+    /// Whether it is in minority mode, and may serve reservations if the settings allow that.
+    pub serves_alone: bool,
     /// Whether this node has caught up with a leader at least once since it started.
     pub caught_up: bool,
     /// Whether this node has caught up by read-index since this packet arrived.
@@ -294,6 +296,9 @@ impl Case<'_> {
             return action;
         }
         let Some(offer) = choice(self.state, self.client, self.view, self.now) else {
+            if self.state.has_blocked_reservation(self.client) {
+                return Action::Silent(Reason::ReservationBlocked);
+            }
             let mut subnets = self.state.subnets_of_link(&self.request.client.link);
             let needs_reservation = subnets.all(|subnet| subnet.mode != SubnetMode::Full);
             return Action::Silent(match needs_reservation {
@@ -317,7 +322,9 @@ impl Case<'_> {
         if !self.view.quorum {
             // Offer only what this node can acknowledge without a write.
             return match self.confirmable(offer.address) {
-                Confirmable::Yes(_, secs) => self.send(self.offer(offer.address, secs)),
+                Confirmable::Yes(_, secs) | Confirmable::Reserved(secs) => {
+                    self.send(self.offer(offer.address, secs))
+                }
                 Confirmable::No => Action::Silent(Reason::NoQuorum),
                 Confirmable::Unchecked => self.check(),
             };
@@ -332,7 +339,7 @@ impl Case<'_> {
     fn rapid_commit(&self, address: Ipv4Addr) -> Action {
         match self.confirmable(address) {
             Confirmable::Yes(lease, secs) => self.send(self.ack(lease, secs)),
-            Confirmable::No => self.bind(address),
+            Confirmable::No | Confirmable::Reserved(_) => self.bind(address),
             Confirmable::Unchecked => self.check(),
         }
     }
@@ -364,6 +371,9 @@ impl Case<'_> {
         }
         match self.confirmable(client_state.address()) {
             Confirmable::Yes(lease, secs) => return self.send(self.ack(lease, secs)),
+            Confirmable::Reserved(secs) => {
+                return self.send(self.ack_of(client_state.address(), self.view.node, secs));
+            }
             Confirmable::No => {}
             Confirmable::Unchecked => return self.check(),
         }

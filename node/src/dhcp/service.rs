@@ -52,7 +52,7 @@ const WAITING_MAX: usize = 4096;
 /// With fewer free slots than this, DISCOVERs get none: clients that have chosen an address come first.
 const DISCOVER_SLOTS: usize = WAITING_MAX / 4;
 
-/// How long to wait for a commit. By then the client has certainly retransmitted.
+/// How long to wait for a commit on fast disks and links. By then the client has certainly retransmitted.
 const COMMIT_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// How long an ACK waits for this node to apply its lease, so that option 81 can tell the name.
@@ -366,7 +366,7 @@ impl Service {
                 Action::Confirm if stage == Stage::CaughtUp => {
                     return self.silent(&exchange, Reason::NotCaughtUp);
                 }
-                Action::Confirm => self.catch_up().await,
+                Action::Confirm => self.cluster.catches_up_within(CONFIRM_TIMEOUT).await,
                 Action::Silent(reason) if worth_keeping(&exchange, reason) => false,
                 Action::Silent(reason) => return self.silent(&exchange, reason),
             };
@@ -379,14 +379,6 @@ impl Service {
             decision = self.evaluate(&exchange, stage);
         }
         self.announce(&notices);
-    }
-
-    async fn catch_up(&self) -> bool {
-        let catch_up = self.cluster.read_linear(|_| ());
-        matches!(
-            tokio::time::timeout(CONFIRM_TIMEOUT, catch_up).await,
-            Ok(Ok(()))
-        )
     }
 
     /// Holds a packet until a leader is elected, and then for the delay of this node's rank. Fails with the reason why
@@ -415,6 +407,10 @@ impl Service {
         }
     }
 
+    fn commit_timeout(&self) -> Duration {
+        COMMIT_TIMEOUT + self.cluster.latency().for_write()
+    }
+
     /// Commit before promise: if the write is not committed in time, there is no reply.
     async fn propose(
         &self,
@@ -431,7 +427,7 @@ impl Service {
                 .own_proposal(self.dated(command, exchange.received, exchange.request.xid));
         let commit = self.cluster.propose(proposal);
         let began = Instant::now();
-        let outcome: Outcome = match tokio::time::timeout(COMMIT_TIMEOUT, commit).await {
+        let outcome: Outcome = match tokio::time::timeout(self.commit_timeout(), commit).await {
             Ok(Ok(outcome)) => outcome,
             Ok(Err(problem)) => {
                 tracing::debug!(error = %problem, "the write was not committed");
@@ -441,7 +437,7 @@ impl Service {
         };
         let fqdn = exchange.request.fqdn.as_ref();
         if fqdn.is_some_and(|it| it.asks_server()) && self.cluster.read(State::serves_dns) {
-            let patience = NAME_TIMEOUT.min(COMMIT_TIMEOUT.saturating_sub(began.elapsed()));
+            let patience = NAME_TIMEOUT.min(self.commit_timeout().saturating_sub(began.elapsed()));
             let _ = tokio::time::timeout(patience, self.cluster.applied(outcome.revision)).await;
         }
         let cluster_view = self.cluster_view();

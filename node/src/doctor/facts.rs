@@ -76,6 +76,18 @@ pub struct ClusterFacts {
     /// Network paths that do not work, between nodes that are healthy all the same.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub broken_paths: Vec<String>,
+    /// Disks and links that are close to the limits of failover, or beyond them.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub slow: Vec<String>,
+    /// Nodes that machines do not reach.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub unreachable: Vec<String>,
+    /// Blocked addresses of changed reservations, and removed nodes that need a confirmation.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub blocked: Vec<String>,
+    /// Which DHCP clients the node that answers serves, if it has no quorum.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub minority_dhcp: Option<String>,
 }
 
 /// A member.
@@ -104,6 +116,10 @@ pub struct Member {
     /// Whether a node of a second cluster answers at its address.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub displaced: bool,
+    /// How long its last disk syncs have taken.
+    pub sync_ms: Option<u64>,
+    /// The round trips to its live peers, by their names.
+    pub round_trips_ms: std::collections::BTreeMap<String, u64>,
 }
 
 /// Why a member does not take or commit log entries.

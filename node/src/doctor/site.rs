@@ -23,6 +23,7 @@ use crate::boot::loaders::names;
 use crate::dhcp;
 use crate::dhcp::links::Links;
 use crate::peers;
+use crate::reachability::Reachability;
 use muster_config::ServeOptions;
 
 /// How long a look at the host may take.
@@ -114,6 +115,22 @@ impl Inspector {
             .read(|state| self.dhcp.service_addresses().status(state))
     }
 
+    /// Which nodes machines reach.
+    pub fn reachability(&self) -> &Reachability {
+        self.dhcp.service_addresses().reachability()
+    }
+
+    /// Which nodes machines do not reach, and why.
+    pub fn reachability_warnings(&self) -> Vec<String> {
+        let unreachable = self.reachability().unreachable();
+        self.cluster.read(|state| {
+            unreachable
+                .iter()
+                .map(|found| found.describe(state))
+                .collect()
+        })
+    }
+
     /// Takes the DHCP servers off the list that their subnet has admitted since they were seen.
     fn without_admitted_servers(&self, mut links: Links) -> Links {
         self.cluster.read(|state| {
@@ -199,7 +216,11 @@ impl Inspector {
                 .iter()
                 .map(|node| member(&self.cluster, node))
                 .collect(),
-            broken_paths: self.cluster.status().broken_paths,
+            broken_paths: status.broken_paths.clone(),
+            blocked: self.cluster.reservation_warnings(),
+            minority_dhcp: (!status.quorum).then(|| self.cluster.dhcp_without_quorum().to_owned()),
+            slow: status.latency_warnings(),
+            unreachable: self.reachability_warnings(),
             subnets: subnets(&self.cluster),
             subnets6: self.cluster.read(|state| ipv6::served(state, TOLD_MAX)),
             unavailable,
@@ -222,6 +243,10 @@ fn wall() -> Option<u64> {
     u64::try_from(since.as_millis()).ok()
 }
 
+fn millis(duration: Duration) -> u64 {
+    u64::try_from(duration.as_millis()).unwrap_or(u64::MAX)
+}
+
 fn days(now: Timestamp, end: Timestamp) -> i64 {
     let days = |time: Timestamp| i64::try_from(time.0 / DAY).unwrap_or(i64::MAX);
     days(end).saturating_sub(days(now))
@@ -242,6 +267,12 @@ fn member(cluster: &Cluster, node: &muster_raft::NodeStatus) -> Member {
             reason: node.health.reason.clone(),
         }),
         displaced: !node.live && cluster.is_displaced(node.id),
+        sync_ms: node.sync.map(millis),
+        round_trips_ms: node
+            .round_trips
+            .iter()
+            .map(|(peer, round_trip)| (peer.clone(), millis(*round_trip)))
+            .collect(),
     }
 }
 

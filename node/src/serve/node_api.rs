@@ -81,11 +81,24 @@ impl Node for NodeApi {
     fn metrics(&self) -> String {
         telemetry::read_process();
         self.inspector.backups.measure(self.cluster.now());
-        self.metrics.render() + &scrape::read(&self.cluster, &self.service_addresses())
+        self.metrics.render()
+            + &scrape::read(
+                &self.cluster,
+                &self.service_addresses(),
+                self.inspector.reachability(),
+            )
     }
 
     fn service_addresses(&self) -> Vec<ServiceAddress> {
         self.inspector.service_addresses()
+    }
+
+    fn reachability_warnings(&self) -> Vec<String> {
+        self.inspector.reachability_warnings()
+    }
+
+    fn networks_served_only_by(&self, node: NodeId) -> Vec<String> {
+        self.inspector.reachability().served_only_by(node)
     }
 
     fn minority_since(&self) -> Option<Timestamp> {

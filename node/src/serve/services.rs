@@ -98,6 +98,15 @@ pub fn start(
         keeping.await;
         Ok(())
     });
+    let reachability = service_addresses.reachability().clone();
+    let (probing, token) = (
+        reachability.run(cluster.clone(), options.tftp_port),
+        stop.clone(),
+    );
+    services.spawn(async move {
+        token.run_until_cancelled(probing).await;
+        Ok(())
+    });
     let isos = boot::Isos::default();
     let boot_options = boot::Options {
         isos: isos.clone(),

@@ -29,7 +29,12 @@ impl Standing {
     /// field. If two nodes ranked each other differently, each could wait for the other.
     pub fn among(self, peers: &[Claim], lacks: Lacks) -> Self {
         let serves_more = |peer: &Claim| {
-            let is_as_fit = |other: &Self| other.serving && other.fitness() >= self.fitness();
+            // A peer that drains is still better than a node from which nothing boots.
+            let is_needed = lacks.dhcp && lacks.tftp && !peer.lacks.tftp;
+            let is_as_fit = |other: &Self| {
+                (other.serving || is_needed)
+                    && (other.linked, other.quorum) >= (self.linked, self.quorum)
+            };
             peer.lacks < lacks && peer.standing.as_ref().is_ok_and(is_as_fit)
         };
         Self {
@@ -139,6 +144,26 @@ mod tests {
         assert!(should_hold(fit(1), false, &[claim(lacking, None)]));
         assert!(should_hold(fit(1), false, &[claim(lacking, Some(lacking))]));
         assert!(!should_hold(lacking, true, &[claim(fit(1), Some(fit(1)))]));
+    }
+
+    #[test]
+    fn an_unreachable_node_leaves_the_address_to_a_holder_that_drains() {
+        let draining = Standing {
+            serving: false,
+            ..fit(1)
+        };
+        let peers = [claim(draining, Some(draining))];
+        let unreachable = Lacks {
+            dhcp: true,
+            tftp: true,
+            ..Lacks::default()
+        };
+        assert!(!should_hold(
+            fit(3).among(&peers, unreachable),
+            false,
+            &peers
+        ));
+        assert!(should_hold(fit(3).among(&peers, NO_DNS), false, &peers));
     }
 
     #[test]

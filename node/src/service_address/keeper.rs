@@ -23,9 +23,8 @@ pub const TICK: Duration = Duration::from_millis(100);
 /// How often the holder renews the address, and how often a node looks at its interfaces.
 const RENEW: Duration = Duration::from_millis(250);
 
-/// How often a holder announces the address. One without a quorum does it rarely, so the other side wins a split.
+/// How often a holder with a quorum announces the address.
 const ANNOUNCE: Duration = Duration::from_secs(1);
-const ANNOUNCE_ALONE: Duration = Duration::from_secs(10);
 
 /// How often a holder with a quorum asks whether another host has the address.
 const CHECK: Duration = Duration::from_secs(10);
@@ -169,11 +168,16 @@ impl Keeper {
             }),
             IpNet::V6(network) => !self.all.is_closed(Service::Dhcp6, network.addr().into()),
         };
+        // It counts by way of the fields that all versions know, because all nodes must rank alike.
+        let is_unreachable = self
+            .all
+            .reachability
+            .is_unreachable_in(self.cluster.node_id(), self.network);
         Lacks {
             replication: self.cluster.is_left_behind(),
-            dhcp: !serves_dhcp,
+            dhcp: is_unreachable || !serves_dhcp,
             dns: self.all.is_closed(Service::Dns, self.network.addr()),
-            tftp: self.all.is_closed(Service::Tftp, self.network.addr()),
+            tftp: is_unreachable || self.all.is_closed(Service::Tftp, self.network.addr()),
         }
     }
 
@@ -280,13 +284,18 @@ impl Keeper {
                 .give_up("another node answers for it, and this one has no quorum")
                 .await;
         }
-        let pause = match (holding.since.elapsed().as_secs(), has_quorum) {
-            // The host of a dead holder answers until its address has expired.
-            (..=2, true) => ASK,
-            (_, true) => ANNOUNCE,
-            (_, false) => ANNOUNCE_ALONE,
+        // The host of a dead holder answers until its address has expired.
+        let pause = if holding.since.elapsed().as_secs() <= 2 {
+            ASK
+        } else {
+            ANNOUNCE
         };
-        if holding.announced.is_none_or(|it| it.elapsed() >= pause) {
+        // Without a quorum, a holder announces only that it has taken the address. A later announcement could draw a
+        // client away from the other side of a split, just long enough to begin a transfer that neither side finishes.
+        if holding
+            .announced
+            .is_none_or(|at| has_quorum && at.elapsed() >= pause)
+        {
             holding.announced = link.socket.announce(address).ok().map(|()| now);
         }
     }

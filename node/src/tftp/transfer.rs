@@ -111,7 +111,7 @@ impl async_tftp::server::Handler for Handler {
             uefi_http: false,
             visit: Visit::now(Protocol::Tftp),
         };
-        let wait = size_wait(&path);
+        let wait = size_wait(&path, self.tree.cluster());
         let (size_sender, size) = oneshot::channel();
         let opening = open(self.tree.clone(), client, path, mode, size_sender);
         let (state, length, fact) = wait_until_open(self.opener.spawn(opening), size, wait).await?;
@@ -143,10 +143,15 @@ type Opened = (Compat<Reader>, u64, Option<OnceSent>);
 
 /// How much longer to wait for the size of a file. iPXE and pxelinux do not need the size of their
 /// scripts, and without a quorum many of them ask at a time.
-fn size_wait(path: &str) -> Duration {
+fn size_wait(path: &str, cluster: &muster_raft::Cluster) -> Duration {
     match target(path) {
         Some(Target::Script { .. } | Target::Autoexec { .. }) => Duration::ZERO,
         Some(Target::Config(config)) if config.language != Language::Grub => Duration::ZERO,
+        // A script needs a read, and that of an install a write too.
+        _ if cluster.has_quorum() => {
+            let latency = cluster.latency();
+            SIZE_WAIT + latency.for_read() + latency.for_write()
+        }
         _ => SIZE_WAIT.saturating_sub(OPEN_WAIT),
     }
 }

@@ -1,6 +1,6 @@
 //! Streaming the bytes of artifacts: from this node's disk to a peer, and from peers to this node.
 
-use std::io::{self, SeekFrom};
+use std::io::{self, Read, Seek, SeekFrom};
 use std::ops::Range;
 use std::pin::Pin;
 use std::sync::Arc;
@@ -12,7 +12,6 @@ use muster_storage::blobs::Blobs;
 use muster_storage::journal::JournalFile;
 use muster_storage::model::Sha256;
 use rand::seq::SliceRandom as _;
-use tokio::io::{AsyncReadExt, AsyncSeekExt};
 
 use crate::Error;
 use crate::host::Host;
@@ -20,7 +19,7 @@ use crate::node::Node;
 use crate::peer::CHUNK_BYTES;
 use crate::wire::proto;
 
-/// A peer that sends nothing for as long as this is left for another.
+/// A peer that sends nothing for as long as this is left for another. For a chunk, that allows for 420 kbit/s.
 const STALL: Duration = Duration::from_secs(10);
 
 /// Bytes of an artifact that is on this node, from `offset` on, and at most `length`.
@@ -31,17 +30,23 @@ pub async fn read(
     offset: u64,
     length: u64,
 ) -> io::Result<impl Stream<Item = io::Result<Bytes>> + Send + 'static> {
-    // The simulation gets only this far, because its artifacts have no files. A real thread would make its runs differ.
     let path = blobs.path(&sha);
-    let opened = host.blocking(None, || std::fs::File::open(path)).await?;
-    let mut file = tokio::fs::File::from_std(opened);
-    file.seek(SeekFrom::Start(offset)).await?;
-    let file = file.take(length);
-    Ok(futures::stream::try_unfold(file, |mut file| async move {
-        let limit = file.limit().min(CHUNK_BYTES as u64);
-        let mut chunk = Vec::with_capacity(limit as usize);
-        (&mut file).take(limit).read_to_end(&mut chunk).await?;
-        Ok((!chunk.is_empty()).then(|| (Bytes::from(chunk), file)))
+    let open = move || {
+        let mut file = std::fs::File::open(path)?;
+        file.seek(SeekFrom::Start(offset))?;
+        Ok(file.take(length))
+    };
+    let file = host.blocking(None, open).await?;
+    let host = host.clone();
+    Ok(futures::stream::try_unfold(file, move |mut file| {
+        let read_chunk = move || {
+            let limit = file.limit().min(CHUNK_BYTES as u64);
+            let mut chunk = Vec::with_capacity(limit as usize);
+            (&mut file).take(limit).read_to_end(&mut chunk)?;
+            Ok((!chunk.is_empty()).then(|| (Bytes::from(chunk), file)))
+        };
+        let host = host.clone();
+        async move { host.blocking(None, read_chunk).await }
     }))
 }
 

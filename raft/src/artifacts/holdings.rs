@@ -95,17 +95,19 @@ fn mark(held: &BTreeSet<Sha256>) -> u64 {
     })
 }
 
-async fn ask(node: &Node, peer: u64) -> Result<(u64, Digests), Error> {
+pub(super) async fn ask(node: &Node, peer: u64) -> Result<proto::HoldingsReply, Error> {
     let mut fast = node.links.to(peer)?.fast;
     let call = fast.holdings(proto::HoldingsRequest {});
     let reply = tokio::time::timeout(TELLING, call)
         .await
         .map_err(|_| Error::Timeout)?
-        .map_err(|status| Error::Refused(status.message().to_owned()))?
-        .into_inner();
+        .map_err(|status| Error::Refused(status.message().to_owned()))?;
+    Ok(reply.into_inner())
+}
+
+pub(super) fn digests(reply: &proto::HoldingsReply) -> BTreeSet<Sha256> {
     let (digests, _) = reply.digests.as_chunks::<DIGEST_OCTETS>();
-    let held = digests.iter().take(TOLD_MAX).copied().map(Sha256);
-    Ok((reply.mark, Arc::new(held.collect())))
+    digests.iter().take(TOLD_MAX).copied().map(Sha256).collect()
 }
 
 /// Learns what peers hold, whenever that changes.
@@ -124,7 +126,7 @@ pub async fn learn(artifacts: Arc<Artifacts>) {
                 continue;
             }
             match ask(node, peer).await {
-                Ok((mark, held)) => holdings.learn(peer, mark, held),
+                Ok(reply) => holdings.learn(peer, reply.mark, Arc::new(digests(&reply))),
                 Err(error) => {
                     tracing::debug!(peer, %error, "a peer does not say which artifacts it has");
                     failed = true;
@@ -166,11 +168,12 @@ impl Artifacts {
         proto::HoldingsReply {
             mark: mark(&held),
             digests: digests.into(),
+            partial: self.pulls.partial_copies(),
         }
     }
 
     /// What a node holds, as far as this one knows.
-    fn held_by(&self, node: NodeId) -> Option<Digests> {
+    pub(super) fn held_by(&self, node: NodeId) -> Option<Digests> {
         match node == self.node.id {
             true => Some(self.blobs.held()),
             false => self.holdings.of(node.0),

@@ -14,6 +14,7 @@ use tokio::sync::watch;
 use super::fetch::{read_from, sources};
 use super::{ArtifactWriter, Artifacts};
 use crate::node::Node;
+use crate::wire::proto::PartialCopy;
 
 /// Artifacts pulled at a time, for whatever reason. What is asked for beyond that is streamed and not
 /// stored.
@@ -28,6 +29,15 @@ pub struct Pulls {
 impl Pulls {
     fn lock(&self) -> MutexGuard<'_, BTreeMap<Sha256, Arriving>> {
         self.running.lock()
+    }
+
+    /// How far each pull is.
+    pub(super) fn partial_copies(&self) -> Vec<PartialCopy> {
+        let partial = |(sha, arriving): (&Sha256, &Arriving)| PartialCopy {
+            sha256: sha.0.to_vec().into(),
+            written: arriving.written(),
+        };
+        self.lock().iter().map(partial).collect()
     }
 }
 
@@ -164,6 +174,7 @@ async fn pull(
     first: Option<u64>,
     progress: &watch::Sender<Progress>,
 ) -> io::Result<()> {
+    let host = node.memory.host();
     let mut written = 0;
     let mut last = io::Error::new(ErrorKind::NotFound, "no live node has it");
     for peer in sources(node, first) {
@@ -187,17 +198,16 @@ async fn pull(
                 }
             };
             written += bytes.len() as u64;
-            writer = tokio::task::spawn_blocking(move || writer.write(&bytes).map(|()| writer))
-                .await
-                .map_err(io::Error::other)??;
+            writer = host
+                .blocking(None, move || writer.write(&bytes).map(|()| writer))
+                .await?;
             progress.send_replace(Progress::Written(written));
         }
     }
     if written < size {
         return Err(last);
     }
-    tokio::task::spawn_blocking(move || writer.finish(Some(sha)))
-        .await
-        .map_err(io::Error::other)??;
+    host.blocking(None, move || writer.finish(Some(sha)))
+        .await?;
     Ok(())
 }

@@ -7,6 +7,7 @@ mod seal;
 
 use std::fs::File;
 use std::io::{self, Write};
+use std::sync::Arc;
 
 use muster_storage::backup::{self, ArtifactNote, Header, Writer};
 use muster_storage::blobs::Blobs;
@@ -23,7 +24,7 @@ pub use restore::{Restored, restore};
 pub use seal::check_passphrase;
 
 use crate::Error;
-use crate::artifacts::fetch_journal_file;
+use crate::artifacts::{Artifacts, fetch_journal_file};
 use crate::node::Node;
 use crate::secrets::Secrets;
 use crate::store::note;
@@ -33,11 +34,12 @@ use crate::wire::proto;
 pub fn write(
     node: &Node,
     secrets: &Secrets,
-    blobs: &Blobs,
+    store: &Arc<Artifacts>,
     passphrase: &str,
     artifacts: bool,
     out: impl Write,
 ) -> Result<Header, Error> {
+    let blobs = &store.blobs;
     let keys = seal::seal(secrets.sealer(), passphrase, node.cluster_id)?;
     let writing = || Error::io("cannot write the backup");
     // The rows go on changing, so the backup is made from a copy. After a crash, the next start
@@ -64,6 +66,7 @@ pub fn write(
                             sha256: it.sha256,
                             size: it.size,
                             included: artifacts,
+                            unavailable: false,
                         });
                     }
                 }
@@ -72,6 +75,9 @@ pub fn write(
             }
             Ok(())
         })?;
+        for note in notes.iter_mut().filter(|note| note.included) {
+            fetch_or_leave_out(store, note);
+        }
         writer.section(backup::ARTIFACTS, &serde_json::to_vec_pretty(&notes)?)?;
         for file in &journal {
             if let Some(packed) = journal_bytes(node, blobs, file) {
@@ -133,6 +139,21 @@ fn header(rows: &dyn Rows, version: &str) -> Result<Header, Error> {
 /// The name of the section with a blob.
 fn section(sha256: Sha256) -> String {
     format!("{}{sha256}", backup::BLOBS)
+}
+
+/// Fetches an artifact that this node lacks. A backup without it is better than none. Blocks.
+fn fetch_or_leave_out(store: &Arc<Artifacts>, note: &mut ArtifactNote) {
+    if store.blobs.size(&note.sha256) == Some(note.size) {
+        return;
+    }
+    let runtime = tokio::runtime::Handle::try_current().map_err(io::Error::other);
+    let fetched =
+        runtime.and_then(|runtime| runtime.block_on(store.hold(note.sha256, note.size, None)));
+    if let Err(error) = fetched {
+        tracing::warn!(path = note.path, %error, "a backup lacks an artifact that this node cannot fetch");
+        note.included = false;
+        note.unavailable = true;
+    }
 }
 
 /// A file of the journal, from the disk or from a peer. A backup without it is better than none. Blocks.

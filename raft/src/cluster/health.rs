@@ -1,13 +1,17 @@
 //! What the services ask about the health of this node and of the network to its peers.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use muster_storage::NodeId;
 
 use super::Cluster;
+use crate::artifacts::LastCopies;
+use crate::latency::Latency;
 use crate::membership;
 use crate::node::{ForeignCaller, Health};
 use crate::peer::DialFailure;
+use crate::status::UnreachableAddresses;
 
 impl Cluster {
     /// Whether this node takes and commits log entries, as of now.
@@ -19,6 +23,32 @@ impl Cluster {
     /// a moment old.
     pub fn is_left_behind(&self) -> bool {
         self.parts.node.health.borrow().state.is_left_behind()
+    }
+
+    /// The slowest disk and link among the live nodes. A deadline for which other nodes must answer grows by it.
+    pub fn latency(&self) -> Latency {
+        self.parts.node.latency()
+    }
+
+    /// Whether this node gets all that was committed before the call, within `wait`. A slow site gets more time while it has
+    /// a quorum.
+    pub async fn catches_up_within(&self, wait: Duration) -> bool {
+        let allowance = self.has_quorum().then(|| self.latency().for_read());
+        let wait = wait + allowance.unwrap_or_default();
+        matches!(
+            tokio::time::timeout(wait, self.parts.reads.barrier()).await,
+            Ok(Ok(()))
+        )
+    }
+
+    /// The addresses of nodes at which machines get no answer, which the services of this node keep up to date.
+    pub fn unreachable_addresses(&self) -> &UnreachableAddresses {
+        &self.parts.unreachable
+    }
+
+    /// The artifacts and journal files that no live node would have without this member.
+    pub async fn last_copies(&self, member: NodeId) -> LastCopies {
+        self.parts.artifacts.last_copies(member).await
     }
 
     /// Whether a node with a certificate from another CA answers at the address of this member.

@@ -7,12 +7,15 @@ mod room;
 mod stall;
 
 use std::path::PathBuf;
+use std::sync::Arc;
 use std::time::Duration;
 
+use parking_lot::Mutex;
 use tokio::task::yield_now;
 use tokio::time::{MissedTickBehavior, interval};
 
 use crate::host::Host;
+use crate::latency::RecentDurations;
 
 use room::Room;
 pub use room::{check_for_artifact, check_for_start, room_for_artifacts};
@@ -26,6 +29,7 @@ const LOOK: Duration = Duration::from_millis(500);
 pub struct Disk {
     pending: Pending,
     room: Room,
+    syncs: Arc<Mutex<RecentDurations>>,
 }
 
 impl Disk {
@@ -41,6 +45,16 @@ impl Disk {
     /// Carries out a write on a thread that may block.
     pub fn write_blocking<T>(&self, write: impl FnOnce() -> T) -> T {
         self.pending.write(write)
+    }
+
+    /// Notes how long a sync of the log has taken.
+    pub fn note_sync(&self, duration: Duration) {
+        self.syncs.lock().record(duration);
+    }
+
+    /// How long the last syncs have taken. An idle node syncs nothing, so its figure is that of its last writes.
+    pub fn sync_time(&self) -> Option<Duration> {
+        self.syncs.lock().typical()
     }
 
     /// Waits until there is room for more entries; false when the node stops before.

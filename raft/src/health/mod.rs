@@ -112,6 +112,7 @@ impl HealthMonitor {
             cluster_committed: peers.map(|contact| contact.committed()).max().unwrap_or(0),
             leader_contact: node.last_leader_contact(),
             receiving_snapshot: Arc::strong_count(&self.snapshots) > 1,
+            latency: node.latency(),
         }
     }
 
@@ -132,7 +133,7 @@ impl HealthMonitor {
             return Some(path.health(node));
         }
         // An election is over within a moment, and changes no verdict.
-        if !node.has_quorum() && (node.minority.lasts() || !node.has_caught_up()) {
+        if !node.has_quorum() && (node.is_in_minority() || !node.has_caught_up()) {
             return Some(unreachable::no_quorum(node, view));
         }
         if view.leading {
@@ -143,7 +144,8 @@ impl HealthMonitor {
     }
 
     fn judge_leader(&self, view: &View, tracker: &ProgressTracker) -> Option<Health> {
-        let beyond_usual = tracker.commit_wait(Instant::now()).checked_sub(STALL)?;
+        let usual = STALL + self.node.latency().for_commit();
+        let beyond_usual = tracker.commit_wait(Instant::now()).checked_sub(usual)?;
         let bytes = self.node.log.bytes_after(view.committed);
         if beyond_usual < Duration::from_millis((bytes / SLOW_LINK_BYTES_PER_MS) as u64) {
             return None;

@@ -2,7 +2,7 @@
 //!
 //! Status messages are small, and one connection carries them both ways. So a peer looks live behind a firewall that
 //! blocks its port, and behind a switch port whose MTU is too small. Each node therefore sends each live peer a large
-//! probe every second, on a connection of its own.
+//! probe every second, on a connection of its own. The probes also measure the round trips.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use parking_lot::Mutex;
-use tokio::time::{sleep, timeout};
+use tokio::time::{Instant, sleep, timeout};
 use tonic::Code;
 
 use crate::node::{Health, HealthState, Node, View};
@@ -23,6 +23,10 @@ const PROBE_EVERY: Duration = Duration::from_secs(1);
 const PROBE_AGAIN: Duration = Duration::from_millis(250);
 /// Longer than a dial may take, so that a failed dial tells its cause.
 const PROBE_TIMEOUT: Duration = CONNECT_TIMEOUT.saturating_add(Duration::from_millis(200));
+/// A probe that has no answer after so long is repeated on a new connection, while it keeps running.
+const PROBE_LATE: Duration = Duration::from_millis(400);
+/// Both deadlines grow by so many round trips, because a link that is full loses several packets of a probe.
+const PROBE_ROUND_TRIPS: u32 = 12;
 /// More than fits into a jumbo frame.
 static PADDING: [u8; 10_000] = [0; 10_000];
 
@@ -72,6 +76,9 @@ impl BrokenPath {
         }
     }
 }
+
+/// The connection of a probe that has worked. Or else the problem of the path, if the failure shows one.
+type ProbeResult = Result<SideChannel, Option<PathProblem>>;
 
 /// What the probes of this node and of its peers have found.
 pub struct Paths {
@@ -145,38 +152,64 @@ impl Paths {
             sleep(if has_failed { PROBE_AGAIN } else { PROBE_EVERY }).await;
             let mut problem = None;
             if self.node.peers.is_live(peer) {
-                problem = self.probe(peer, &mut channel).await;
+                match self.probe_twice(peer, channel.take()).await {
+                    Ok(working) => channel = Some(working),
+                    Err(found) => problem = found.filter(|_| self.node.peers.is_live(peer)),
+                }
             }
-            let problem = problem.filter(|_| self.node.peers.is_live(peer));
-            // One failure may be a restart or a lost packet, and only a new connection shows the cause.
-            let had_failed = std::mem::replace(&mut has_failed, problem.is_some());
-            match problem.filter(|_| had_failed) {
+            has_failed = problem.is_some();
+            match problem {
                 Some(problem) => self.problems.lock().insert(peer, problem),
                 None => self.problems.lock().remove(&peer),
             };
         }
     }
 
-    /// Sends one probe. `channel` is kept only if it has worked.
-    async fn probe(&self, peer: u64, channel: &mut Option<SideChannel>) -> Option<PathProblem> {
-        let mut used = match channel.take() {
+    /// One failure may be a restart or a lost packet, and only a new connection shows the cause.
+    async fn probe_twice(&self, peer: u64, open: Option<SideChannel>) -> ProbeResult {
+        let mut first = std::pin::pin!(self.probe(peer, open));
+        match timeout(PROBE_LATE + self.allowance(peer), &mut first).await {
+            Ok(Err(Some(_))) => {
+                sleep(PROBE_AGAIN).await;
+                self.probe(peer, None).await
+            }
+            Ok(result) => result,
+            Err(_) => tokio::select! {
+                biased;
+                Ok(working) = first => Ok(working),
+                second = self.probe(peer, None) => second,
+            },
+        }
+    }
+
+    fn allowance(&self, peer: u64) -> Duration {
+        self.node.peers.latency_to(peer).round_trip * PROBE_ROUND_TRIPS
+    }
+
+    /// Sends one probe, on a new connection unless one is open.
+    async fn probe(&self, peer: u64, open: Option<SideChannel>) -> ProbeResult {
+        // The time of a new connection includes its handshakes.
+        let began = open.is_some().then(Instant::now);
+        let mut channel = match open {
             Some(open) => open,
-            None => self.node.links.side_channel(peer, None).ok()?,
+            None => self.node.links.side_channel(peer, None).map_err(|_| None)?,
         };
         let padding = Bytes::from_static(&PADDING);
-        let call = used.client.probe(ProbeRequest { padding });
-        let result = timeout(PROBE_TIMEOUT, call).await;
-        match (result, used.gate.failure()) {
+        let call = channel.client.probe(ProbeRequest { padding });
+        let result = timeout(PROBE_TIMEOUT + self.allowance(peer), call).await;
+        match (result, channel.gate.failure()) {
             (_, Some(DialFailure::Refused | DialFailure::Unreachable)) => {
-                Some(PathProblem::PortBlocked)
+                Err(Some(PathProblem::PortBlocked))
             }
             (Err(_), _) | (_, Some(DialFailure::HandshakeTimeout)) => {
-                Some(PathProblem::LargePacketsLost)
+                Err(Some(PathProblem::LargePacketsLost))
             }
-            (Ok(Err(status)), _) if status.code() != Code::Unimplemented => None,
+            (Ok(Err(status)), _) if status.code() != Code::Unimplemented => Err(None),
             (Ok(_), _) => {
-                *channel = Some(used);
-                None
+                if let Some(began) = began {
+                    self.node.peers.note_round_trip(peer, began.elapsed());
+                }
+                Ok(channel)
             }
         }
     }

@@ -4,9 +4,11 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
+use crate::latency::Latency;
 use crate::node::HealthState;
 
-/// Replication that has not moved for so long is stuck. An election and a reconnect together take less.
+/// Replication that has not moved for so long is stuck. An election and a reconnect together take less, on fast
+/// disks and links.
 pub const STALL: Duration = Duration::from_secs(3);
 
 /// A log that has grown within this time is making progress. It is shorter than [`STALL`], so that a leader which finds
@@ -24,6 +26,7 @@ pub struct LogSample {
     /// When the present leader last sent this node a heartbeat or entries.
     pub leader_contact: Option<Instant>,
     pub receiving_snapshot: bool,
+    pub latency: Latency,
 }
 
 /// A commit index that this node has been waiting for.
@@ -86,7 +89,7 @@ impl ProgressTracker {
 
     /// Whether the log has grown lately.
     pub fn is_progressing(&self, now: Instant) -> bool {
-        now.duration_since(self.last_progress) < PROGRESS
+        now.duration_since(self.last_progress) < PROGRESS + self.previous.latency.for_commit()
     }
 
     /// For how long this node has been waiting for a commit.
@@ -97,10 +100,11 @@ impl ProgressTracker {
 
     /// How this node does as a follower.
     pub fn follower_state(&self, now: Instant) -> HealthState {
-        let is_behind = self.commit_wait(now) > STALL;
+        let latency = self.previous.latency;
+        let is_behind = self.commit_wait(now) > STALL + latency.for_commit();
         let is_unheard = self
             .leader_contact
-            .is_none_or(|at| now.duration_since(at) > STALL);
+            .is_none_or(|at| now.duration_since(at) > STALL + latency.for_election());
         if !is_behind && !is_unheard {
             HealthState::Healthy
         } else if self.is_progressing(now) {

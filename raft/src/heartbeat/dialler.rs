@@ -7,16 +7,18 @@ use tokio::time::{Instant, sleep, timeout};
 use tonic::{Code, Status, Streaming};
 use uuid::Uuid;
 
-use super::{Direction, Heartbeats, LOOK, beats};
+use super::{Direction, Heartbeats, LOOK, StatusSources, beats};
 use crate::node::Node;
 use crate::peer::{DialFailure, PeerRefusal, REMOVED};
 use crate::wire::proto;
-use crate::{copies, digests};
+use crate::{copies, digests, superseded};
 
 /// A stream on which nothing arrives for as long as this is given up.
 const STALL: Duration = Duration::from_millis(1500);
 /// Between two attempts at a peer that turns this node away.
 const TURNED_AWAY: Duration = Duration::from_secs(5);
+/// Between two requests for the proof of a recovery.
+const ASK_FOR_PROOF: Duration = Duration::from_millis(500);
 /// The first call after a broken stream may still be put on the broken connection. So the first attempts are only this
 /// far apart.
 const QUICK_RETRY: Duration = Duration::from_millis(5);
@@ -61,6 +63,11 @@ impl PeerDialler {
         }
     }
 
+    fn patience(&self) -> Duration {
+        let latency = self.pulse.sources.node.peers.latency_to(self.peer);
+        STALL + latency.for_retransmission()
+    }
+
     /// Talks to the peer until the stream ends. Returns whether anything was heard.
     async fn converse(&mut self) -> bool {
         let was_doubted = std::mem::take(&mut self.is_doubted);
@@ -73,7 +80,7 @@ impl PeerDialler {
             self.peer,
             Direction::Dialled,
         ));
-        match timeout(STALL, call).await {
+        match timeout(self.patience(), call).await {
             Ok(Ok(reply)) => {
                 self.refused_since = None;
                 self.listen(reply.into_inner()).await
@@ -89,7 +96,7 @@ impl PeerDialler {
     async fn listen(&self, mut arriving: Streaming<proto::Beat>) -> bool {
         let mut heard = false;
         loop {
-            match timeout(STALL, arriving.message()).await {
+            match timeout(self.patience(), arriving.message()).await {
                 Ok(Ok(Some(beat))) => {
                     self.pulse.answered.lock().insert(self.peer, Instant::now());
                     self.pulse.take(self.peer, beat);
@@ -114,7 +121,7 @@ impl PeerDialler {
                 node.peers.refused(self.peer);
             }
         } else if let Some(DialFailure::RefoundedCluster(cluster)) = failure {
-            met_stranger(node, self.peer, cluster).await;
+            met_stranger(sources, self.peer, cluster).await;
         } else if let Some(why) = copies::why_refused(node, status) {
             self.is_doubted = true;
             if was_doubted && node.check_running().is_ok() {
@@ -128,21 +135,29 @@ impl PeerDialler {
 }
 
 /// At a peer's address there is a node of another cluster that has the same certificate authority:
-/// the cluster was recovered or restored. If this node still has a quorum, it goes on. Otherwise
-/// the other cluster is the right one.
-async fn met_stranger(node: &Node, peer: u64, cluster: Uuid) {
+/// the cluster was recovered or restored. If this node still has a quorum, it goes on until it
+/// gets the proof of a recovery. Otherwise the other cluster is the right one.
+async fn met_stranger(sources: &StatusSources, peer: u64, cluster: Uuid) {
+    let node = &sources.node;
+    if superseded::is_overruled(node, cluster) || node.diverged.borrow().is_some() {
+        return sleep(TURNED_AWAY).await;
+    }
     tracing::error!(
         peer,
         %cluster,
         "at a peer's address there is a node of another cluster that has the same CA"
     );
-    if node.minority.lasts() {
+    if node.is_in_minority() && !node.peers.is_live(peer) {
         node.note_removal(format!(
             "the cluster was recovered or restored without this node, and is now cluster {cluster}. This node \
              may have writes that are lost there, so move its data aside instead of deleting it, and join again"
         ));
     }
-    sleep(TURNED_AWAY).await;
+    let end = Instant::now() + TURNED_AWAY;
+    while Instant::now() < end {
+        superseded::stop_on_proof(node, &sources.drain, peer, cluster).await;
+        sleep(ASK_FOR_PROOF).await;
+    }
 }
 
 /// A peer answered with an error. If it refuses this node, wait before the next attempt.

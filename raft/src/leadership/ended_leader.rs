@@ -3,7 +3,7 @@
 //! If a leader is silent, it may only be slow or cut off, so the others wait for it. But if its
 //! host refuses connections, the leader's process has ended. When a majority sees that, the node
 //! with the longest log among them stands for election at once, and the voters do not wait for the
-//! dead leader's lease to end. This takes a few milliseconds instead of two election time-outs. If
+//! dead leader's lease to end. This takes a few milliseconds instead of an election time-out. If
 //! it fails, the time-outs lead to an election anyway.
 
 use std::cmp::Reverse;
@@ -60,7 +60,7 @@ pub async fn succeed_ended_leader(node: Arc<Node>) {
         let moved = moved.wait_for(|view| view.leader != Some(leader));
         tokio::select! {
             () = node.stop.cancelled() => return,
-            _ = tokio::time::timeout(ELECTION, moved) => {}
+            _ = tokio::time::timeout(ELECTION + node.latency().for_vote(), moved) => {}
         }
     }
 }

@@ -1,10 +1,12 @@
 //! Handing leadership over, and taking it over from a leader that has ended.
 
 mod disk_fault;
+mod election_timer;
 mod ended_leader;
 mod step_down;
 
 pub use disk_fault::leave_with_faulty_disk;
+pub use election_timer::time_elections;
 pub use ended_leader::{ended_leader, succeed_ended_leader};
 pub use step_down::step_down_when_stuck;
 
@@ -40,6 +42,10 @@ impl Leadership {
         })
     }
 
+    fn settling_time(&self) -> Duration {
+        SETTLING + self.node.latency().for_write()
+    }
+
     /// Keeps leadership here, for a change of the voters, for as long as what is returned lives.
     pub async fn keep(&self) -> MutexGuard<'_, ()> {
         self.handover.lock().await
@@ -55,7 +61,7 @@ impl Leadership {
         if to == Some(node.id.0) {
             return Ok(());
         }
-        let turn = tokio::time::timeout(SETTLING, self.handover.lock());
+        let turn = tokio::time::timeout(self.settling_time(), self.handover.lock());
         let _turn = turn
             .await
             .map_err(|_| Error::Refused("the voters are still being changed; try again".into()))?;
@@ -96,7 +102,8 @@ impl Leadership {
         let mut view = node.view.clone();
         let other =
             |view: &Arc<View>| !view.leading && view.leader.is_some_and(|now| now != node.id.0);
-        let leader = match tokio::time::timeout(ELECTION, view.wait_for(other)).await {
+        let election = ELECTION + node.latency().for_election();
+        let leader = match tokio::time::timeout(election, view.wait_for(other)).await {
             Ok(Ok(view)) => view.leader,
             _ => return Err(Error::Timeout),
         };
@@ -107,13 +114,13 @@ impl Leadership {
     }
 
     /// Waits until a voter has the entry `newest`, and nearly all that came after it. Once the hand-over has begun, it has
-    /// only the shortest election time-out to get the rest. If it misses that, writes pause until the next election.
+    /// only a lease to get the rest. If it misses that, writes pause until the next election.
     async fn wait_caught_up(&self, to: u64, newest: u64) -> Result<(), Error> {
         let mut view = self.node.view.clone();
         let has_newest = |view: &View| view.matched.get(&to) >= Some(&newest);
         let close =
             |view: &Arc<View>| !view.leading || (has_newest(view) && view.has_caught_up(to));
-        match tokio::time::timeout(SETTLING, view.wait_for(close)).await {
+        match tokio::time::timeout(self.settling_time(), view.wait_for(close)).await {
             Ok(Ok(view)) if view.leading => Ok(()),
             Ok(_) => Err(Error::NoLeader),
             Err(_) => Err(Error::Refused(
@@ -158,7 +165,7 @@ impl Leadership {
     pub async fn settle(&self) -> Result<(), Error> {
         let mut view = self.node.view.clone();
         let settled = view.wait_for(|view| !view.voters_change());
-        match tokio::time::timeout(SETTLING, settled).await {
+        match tokio::time::timeout(self.settling_time(), settled).await {
             Err(_) if self.node.has_quorum() => Err(Error::Refused(
                 "the voters are still being changed; try again when `muster cluster status` shows every node as voter"
                     .into(),

@@ -70,7 +70,8 @@ async fn step_down(node: &Node, successor: u64) {
     let old_vote = node.log.position().vote;
     if node.raft.trigger().transfer_leader(successor).await.is_ok() {
         let end = Instant::now() + ABSTAIN;
-        while Instant::now() < end && !node.minority.has_lasted(LEADERLESS) {
+        let leaderless = LEADERLESS + node.latency().for_election();
+        while Instant::now() < end && !node.minority.has_lasted(leaderless) {
             // Leadership can come back by a hand-over, even between two looks.
             if node.view().leading && node.log.position().vote != old_vote {
                 break;

@@ -8,11 +8,13 @@
 //! ADR 18.
 
 mod record;
+mod unblock;
 mod vouch;
 
 pub use vouch::{Hold, Keeper, Vouch, VouchedByAll};
 
 use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
 use std::time::Duration;
 
 use muster_storage::model::Lease;
@@ -30,6 +32,7 @@ const LASTS: u64 = 1000;
 /// The leases that this node has confirmed without a write, and what peers say about theirs.
 pub struct LeasePromises {
     node: Arc<Node>,
+    synced_revision: AtomicU64,
     promises: Promises,
     /// What this node vouched for last, and when, by the boot clock.
     told: Mutex<Option<(u64, Arc<Vouch>)>>,
@@ -40,6 +43,7 @@ impl LeasePromises {
     pub fn new(node: &Arc<Node>, resumes: bool) -> Arc<Self> {
         Arc::new(Self {
             node: Arc::clone(node),
+            synced_revision: AtomicU64::new(0),
             promises: Promises::new(resumes, node.memory.host().boot()),
             told: Mutex::default(),
         })

@@ -22,9 +22,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use muster_storage::{Command, NodeId};
-use tokio::sync::Notify;
+use tokio::sync::{Mutex, Notify};
 use tokio::time::Instant;
 
+use crate::artifacts::{Artifacts, LastCopy};
 use crate::leadership::Leadership;
 use crate::node::Node;
 use crate::proposals::{Author, Proposals};
@@ -41,6 +42,9 @@ pub struct Membership {
     proposals: Arc<Proposals>,
     leadership: Arc<Leadership>,
     secrets: Arc<Secrets>,
+    artifacts: Arc<Artifacts>,
+    /// Held during a removal, so that two removals do not each count on the other node's files.
+    removal: Mutex<()>,
     /// Wakes [`follow_state`] when the members have changed.
     wake: Notify,
 }
@@ -52,19 +56,22 @@ impl Membership {
         proposals: &Arc<Proposals>,
         leadership: &Arc<Leadership>,
         secrets: &Arc<Secrets>,
+        artifacts: &Arc<Artifacts>,
     ) -> Arc<Self> {
         Arc::new(Self {
             node: Arc::clone(node),
             proposals: Arc::clone(proposals),
             leadership: Arc::clone(leadership),
             secrets: Arc::clone(secrets),
+            artifacts: Arc::clone(artifacts),
+            removal: Mutex::default(),
             wake: Notify::new(),
         })
     }
 
     /// Sends a request to the leader, which may be this node.
     pub async fn request(&self, change: Change, author: Author) -> Result<(), Error> {
-        let deadline = Instant::now() + DEADLINE;
+        let deadline = Instant::now() + DEADLINE + self.node.latency().for_election();
         let author =
             serde_json::to_vec(&author).map_err(|error| Error::Refused(error.to_string()))?;
         let request = proto::ManageRequest {
@@ -123,6 +130,7 @@ impl Membership {
             // A leader does not remove itself. It hands leadership over, and the next leader removes it.
             Some(Change::Remove(node)) if node == self.node.id.0 => {
                 self.check_removable(node)?;
+                self.check_files_stay(node).await?;
                 self.leadership.transfer(None).await?;
                 Err(Error::NoLeader)
             }
@@ -156,6 +164,23 @@ impl Membership {
         Ok(())
     }
 
+    /// Refuses while a live node has the last copy of a file. Of a dead node, returns the files that are lost with it.
+    pub async fn check_files_stay(&self, node: u64) -> Result<Vec<LastCopy>, Error> {
+        #[cfg(feature = "test-support")]
+        if crate::test_support::Defect::RemoveLastCopy.is_in(self.node.memory.host()) {
+            return Ok(Vec::new());
+        }
+        let last = self.artifacts.last_copies(NodeId(node)).await;
+        match last.summary() {
+            Some(files) if last.is_live => Err(Error::Refused(format!(
+                "only node {} has {files}; keep it running until another node has a copy, and try again. If that does \
+                 not happen, run `muster doctor`",
+                self.node.name_of(node)
+            ))),
+            _ => Ok(last.files),
+        }
+    }
+
     /// Removes a node, and waits until Raft has removed it too.
     async fn remove(&self, node: u64, author: Author) -> Result<(), Error> {
         self.propose_removal(node, author).await?;
@@ -168,12 +193,25 @@ impl Membership {
     /// Removes a node from the state, if the others can go on without it. [`follow_state`] then removes
     /// it from Raft.
     async fn propose_removal(&self, node: u64, author: Author) -> Result<(), Error> {
+        let _removal = self.removal.lock().await;
         self.check_removable(node)?;
+        // A new leader may not have applied the last removal, or the last upload.
+        if !voters::confirm(&self.node).await {
+            return Err(Error::NoLeader);
+        }
+        let lost = self.check_files_stay(node).await?;
         let command = Command::RemoveMember { node: NodeId(node) };
         let outcome = self.proposals.command(author, command).await?;
         outcome
             .result
             .map_err(|rejection| Error::Refused(rejection.to_string()))?;
+        for file in lost {
+            tracing::warn!(
+                node,
+                file = file.name,
+                "a removed node had the last copy of a file"
+            );
+        }
         self.wake.notify_one();
         Ok(())
     }

@@ -146,6 +146,7 @@ impl Membership {
                 Step::Refuse(why) => return Err(Error::Refused(why)),
                 Step::Done => return Ok(()),
                 Step::Remove => {
+                    self.check_nothing_is_lost(dead).await?;
                     tracing::info!(node = new, replaced = dead, "replacing a node");
                     self.remove(dead, author.clone()).await?;
                 }
@@ -153,6 +154,17 @@ impl Membership {
                 Step::Wait => tokio::time::sleep(LOOK).await,
             }
         }
+    }
+
+    async fn check_nothing_is_lost(&self, dead: u64) -> Result<(), Error> {
+        let Some(files) = self.artifacts.last_copies(NodeId(dead)).await.summary() else {
+            return Ok(());
+        };
+        let name = self.look_at(dead).name;
+        Err(Error::Refused(format!(
+            "no live node has {files}. Start node `{name}` so that the others can copy its files, or give them up with \
+             `muster cluster remove {name}`"
+        )))
     }
 
     /// Why the new node has not replaced the dead one in time.

@@ -3,6 +3,7 @@
 
 mod candidacy;
 mod health;
+mod measurements;
 mod peer_status;
 mod quorum;
 mod view;
@@ -27,6 +28,7 @@ use uuid::Uuid;
 
 use crate::Error;
 use crate::disk::Disk;
+use crate::latency::Latency;
 use crate::options::Options;
 use crate::peer::Links;
 use crate::store::{LogStore, Memory, OpenStores, Progress, Raft, note_end};
@@ -52,6 +54,7 @@ pub struct Node {
     /// The ways to peers.
     pub links: Arc<Links>,
     pub peers: PeerStatus,
+    pub latency: Mutex<Latency>,
     /// Since when this node has had no quorum.
     pub minority: Minority,
     /// The latest health verdict of this node.

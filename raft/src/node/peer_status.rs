@@ -9,10 +9,12 @@ use tokio::sync::{Notify, watch};
 use tokio::time::Instant;
 use uuid::Uuid;
 
+use super::measurements::Measurements;
 use super::{Health, HealthState};
+use crate::latency::{Latency, RecentDurations};
 use crate::wire::proto;
 
-/// A peer that has been silent for as long as this is dead.
+/// A peer that has been silent for as long as this is dead. A slow link adds the time of a retransmission.
 const SILENCE: Duration = Duration::from_millis(700);
 
 /// Another cluster that has not called for so long is no longer reported.
@@ -36,12 +38,14 @@ pub struct Contact {
     pub status: proto::Status,
     /// Its host has refused a connection since: its process has ended.
     refused: bool,
+    /// How long it may be silent.
+    patience: Duration,
 }
 
 impl Contact {
     /// Whether the peer is live.
     pub fn live(&self) -> bool {
-        !self.refused && self.status.fault.is_empty() && self.at.elapsed() < SILENCE
+        !self.refused && self.status.fault.is_empty() && self.at.elapsed() < self.patience
     }
 
     /// How replication works on the peer. Nodes of 0.5.0 do not say that.
@@ -89,6 +93,7 @@ impl Contact {
 /// What all peers said last.
 pub struct PeerStatus {
     contacts: Mutex<BTreeMap<u64, Contact>>,
+    round_trips: Mutex<BTreeMap<u64, RecentDurations>>,
     live: watch::Sender<Vec<u64>>,
     /// The live peers that are neither about to stop nor left behind.
     serving: watch::Sender<Vec<u64>>,
@@ -105,6 +110,7 @@ impl PeerStatus {
     pub fn new() -> Self {
         Self {
             contacts: Mutex::default(),
+            round_trips: Mutex::default(),
             live: watch::Sender::default(),
             serving: watch::Sender::default(),
             ends: Notify::new(),
@@ -124,6 +130,7 @@ impl PeerStatus {
             at: Instant::now(),
             status,
             refused: false,
+            patience: SILENCE + self.latency_to(peer).for_retransmission(),
         };
         self.lock().insert(peer, contact);
         self.refresh();
@@ -156,7 +163,46 @@ impl PeerStatus {
     /// A peer left the cluster.
     pub fn forget(&self, peer: u64) {
         self.lock().remove(&peer);
+        self.round_trips.lock().remove(&peer);
         self.refresh();
+    }
+
+    /// Notes how long a call to a peer has taken.
+    pub fn note_round_trip(&self, peer: u64, duration: Duration) {
+        self.round_trips
+            .lock()
+            .entry(peer)
+            .or_default()
+            .record(duration);
+    }
+
+    fn round_trip(&self, peer: u64) -> Option<Duration> {
+        self.round_trips.lock().get(&peer)?.typical()
+    }
+
+    /// The round trips to the live peers.
+    pub fn round_trips(&self) -> BTreeMap<u64, Duration> {
+        let live = self.live.borrow().clone();
+        live.into_iter()
+            .filter_map(|peer| Some((peer, self.round_trip(peer)?)))
+            .collect()
+    }
+
+    /// How slow the link to a peer is, for deadlines that involve no disk.
+    pub fn latency_to(&self, peer: u64) -> Latency {
+        let latency = Latency {
+            sync: Duration::ZERO,
+            round_trip: self.round_trip(peer).unwrap_or_default(),
+        };
+        latency.capped()
+    }
+
+    /// What a live peer has measured.
+    pub(super) fn measurements_of(&self, peer: u64) -> Measurements {
+        let contacts = self.lock();
+        let contact = contacts.get(&peer).filter(|contact| contact.live());
+        let told = contact.and_then(|contact| contact.status.measurements.as_ref());
+        told.map(Measurements::from).unwrap_or_default()
     }
 
     /// The last contact with a peer.

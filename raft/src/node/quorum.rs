@@ -9,7 +9,7 @@ use tokio::time::Instant;
 
 use super::Node;
 
-/// Longer than an election takes: without a quorum for as long as this nobody waits any more.
+/// Longer than an election takes on fast disks and links: without a quorum for as long as this nobody waits any more.
 const ELECTION: Duration = Duration::from_secs(2);
 /// Between two looks for a quorum.
 const RETRY: Duration = Duration::from_millis(25);
@@ -29,11 +29,6 @@ impl Minority {
         }
     }
 
-    /// Whether there has been no quorum for longer than an election takes.
-    pub fn lasts(&self) -> bool {
-        self.has_lasted(ELECTION)
-    }
-
     /// Whether there has been no quorum for longer than this.
     pub fn has_lasted(&self, duration: Duration) -> bool {
         let since = self.0.lock();
@@ -42,6 +37,20 @@ impl Minority {
 }
 
 impl Node {
+    /// Whether there has been no quorum for longer than an election takes. A slow site gets more time, if enough voters are
+    /// live to elect at all.
+    pub fn is_in_minority(&self) -> bool {
+        let can_elect = || {
+            self.view()
+                .is_quorum(|voter| voter == self.id.0 || self.peers.is_live(voter))
+        };
+        self.minority.has_lasted(ELECTION)
+            && (!can_elect()
+                || self
+                    .minority
+                    .has_lasted(ELECTION + self.latency().for_election()))
+    }
+
     /// Whether this node leads, or else which node does, if that is known. A node that the leader
     /// does not reach yet learns about it from its peers.
     pub fn leadership(&self) -> (bool, Option<u64>) {
@@ -103,7 +112,7 @@ impl Node {
             if self.has_quorum() {
                 return true;
             }
-            if self.minority.lasts() || self.check_running().is_err() {
+            if self.is_in_minority() || self.check_running().is_err() {
                 return false;
             }
             let _ = tokio::time::timeout(RETRY, view.changed()).await;

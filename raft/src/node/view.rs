@@ -19,7 +19,7 @@ use crate::store::Raft;
 /// Entries by which a node may be behind to become a voter, or the leader.
 const CAUGHT_UP: u64 = 256;
 
-/// A leader whose quorum has been silent for as long as this has none.
+/// A leader whose quorum has been silent for as long as this has none. It allows for round trips of 450 ms.
 const QUORUM_SILENCE: Duration = Duration::from_millis(1000);
 
 /// Between two copies, while only the positions in the log change.
@@ -152,7 +152,9 @@ impl super::Node {
 
 fn measure(before: &View, now: &View) {
     if before.leader != now.leader {
-        metrics::counter!("muster_raft_leader_changes_total").increment(1);
+        // The time without a leader belongs to the change that ends it.
+        metrics::counter!("muster_raft_leader_changes_total")
+            .increment(now.leader.is_some().into());
         tracing::info!(
             leader = now.leader,
             leading = now.leading,

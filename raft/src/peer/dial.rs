@@ -17,7 +17,7 @@ use tonic::transport::{Channel, Endpoint};
 use uuid::Uuid;
 
 use super::breakable::Breakable;
-use super::{CONNECT_TIMEOUT, KEEP_ALIVE};
+use super::{CONNECT_TIMEOUT, KEEP_ALIVE, PING_TIMEOUT};
 use crate::Error;
 use crate::tls::{ANY_PEER, Dialler, PeerCertificate, cluster_in};
 
@@ -210,7 +210,7 @@ fn endpoint() -> Endpoint {
     // The connector finds the real address.
     Endpoint::from_static("https://peer")
         .http2_keep_alive_interval(KEEP_ALIVE)
-        .keep_alive_timeout(KEEP_ALIVE)
+        .keep_alive_timeout(PING_TIMEOUT)
         .keep_alive_while_idle(true)
         .initial_stream_window_size(4 << 20)
         .initial_connection_window_size(16 << 20)

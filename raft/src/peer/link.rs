@@ -3,8 +3,10 @@
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use parking_lot::Mutex;
+use tokio::sync::Semaphore;
 use tonic::codegen::InterceptedService;
 use tonic::metadata::{Ascii, MetadataValue};
 use tonic::service::Interceptor;
@@ -19,6 +21,9 @@ use crate::Error;
 use crate::host::Host;
 use crate::tls::{Dialler, peer_name};
 use crate::wire::proto::peer_client::PeerClient as GeneratedClient;
+
+/// Heartbeats, votes and hand-overs that may wait for the answer of one peer.
+const RAFT_CALLS_MAX: usize = 32;
 
 /// A client whose calls carry the ids that the peer checks.
 pub type PeerClient = GeneratedClient<InterceptedService<Wire, Route>>;
@@ -74,6 +79,8 @@ pub struct Link {
     pub gate: Arc<Gate>,
     /// When the peer is told of commits, while this node leads.
     pub commits: Commits,
+    /// Limits the calls that wait without a deadline, for a peer that answers pings while its Raft hangs.
+    pub raft_calls: Arc<Semaphore>,
 }
 
 /// A connection to a peer that shares nothing with its link, so that its failures do not disturb replication.
@@ -93,6 +100,7 @@ pub struct Links {
     lookup: Arc<Lookup>,
     moved: Arc<MovedPeers>,
     links: Mutex<BTreeMap<u64, Link>>,
+    is_leader_silent: AtomicBool,
 }
 
 impl Links {
@@ -112,6 +120,7 @@ impl Links {
             lookup: Arc::new(lookup),
             moved: Arc::default(),
             links: Mutex::new(BTreeMap::new()),
+            is_leader_silent: AtomicBool::new(false),
         }
     }
 
@@ -127,6 +136,7 @@ impl Links {
             fast: self.client(peer, &gate, None)?,
             gate,
             commits: Commits::default(),
+            raft_calls: Arc::new(Semaphore::new(RAFT_CALLS_MAX)),
         };
         links.insert(peer, link.clone());
         Ok(link)
@@ -205,6 +215,15 @@ impl Links {
         for link in self.links.lock().values() {
             link.commits.hurry();
         }
+    }
+
+    /// Holds back, or lets through again, the heartbeats and entries that this node sends as leader.
+    pub fn silence_leader(&self, is_silent: bool) {
+        self.is_leader_silent.store(is_silent, Ordering::Relaxed);
+    }
+
+    pub(super) fn is_leader_silent(&self) -> bool {
+        self.is_leader_silent.load(Ordering::Relaxed)
     }
 
     /// The host that this node runs on.

@@ -31,10 +31,12 @@ pub mod header {
 pub const MESSAGE_BYTES: usize = 64 << 20;
 /// Octets of a snapshot or artifact in one message.
 pub const CHUNK_BYTES: usize = 512 << 10;
-/// For connecting by TCP and the TLS handshake together.
+/// For connecting by TCP and the TLS handshake together. They take two round trips, so it allows for 450 ms each.
 pub const CONNECT_TIMEOUT: Duration = Duration::from_millis(1000);
-/// The connection to a peer that does not answer a ping for as long as this is closed.
+/// A peer is pinged when nothing has arrived from it for so long.
 pub const KEEP_ALIVE: Duration = Duration::from_millis(1000);
+/// A connection is closed if the answer to a ping takes longer. It allows for two lost packets at a round trip of 250 ms.
+pub const PING_TIMEOUT: Duration = Duration::from_millis(2000);
 
 /// The innermost reason: tonic's own text is "transport error".
 pub fn root_cause(error: &(dyn std::error::Error + 'static)) -> String {

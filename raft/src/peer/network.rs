@@ -5,7 +5,6 @@ use std::future::Future;
 use std::io::{self, Read};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::time::Duration;
 
 use bytes::Bytes;
 use futures::future::BoxFuture;
@@ -22,7 +21,7 @@ use openraft::raft::{
     TransferLeaderResponse, VoteRequest, VoteResponse,
 };
 use tokio::sync::mpsc;
-use tonic::{Code, Status};
+use tonic::{Code, Response, Status};
 
 use super::{CHUNK_BYTES, Link, Links, root_cause};
 use crate::host::Host;
@@ -47,7 +46,7 @@ impl Network {
         // Without a link every call fails as if the peer were away, which is then true.
         RaftClient {
             link: self.links.to(target).ok(),
-            host: self.links.host().clone(),
+            links: Arc::clone(&self.links),
             heartbeat,
             acknowledged: AtomicU64::new(0),
         }
@@ -69,7 +68,7 @@ impl RaftNetworkFactory<TypeConfig> for Network {
 /// openraft's client for one peer. A leader makes new ones for each term.
 pub struct RaftClient {
     link: Option<Link>,
-    host: Host,
+    links: Arc<Links>,
     heartbeat: bool,
     /// The last entry that the peer has acknowledged. By this, a follower finds out that it was rolled back.
     acknowledged: AtomicU64,
@@ -89,10 +88,6 @@ fn malformed(error: Malformed) -> RPCError<TypeConfig> {
     RPCError::Network(NetworkError::from_string(error))
 }
 
-fn late(what: &str) -> RPCError<TypeConfig> {
-    RPCError::Network(NetworkError::from_string(format!("{what} timed out")))
-}
-
 impl RaftClient {
     fn link(&self) -> Rpc<Link> {
         self.link
@@ -100,36 +95,50 @@ impl RaftClient {
             .ok_or_else(|| RPCError::Unreachable(Unreachable::from_string("no link to the peer")))
     }
 
+    /// The link for what this node sends as leader.
+    fn leader_link(&self) -> Rpc<Link> {
+        if self.links.is_leader_silent() {
+            let why = "this leader has no quorum, and lets the others elect";
+            return Err(RPCError::Unreachable(Unreachable::from_string(why)));
+        }
+        self.link()
+    }
+
+    /// Waits for an answer until the connection fails. openraft counts late answers, although `RPCOption` suggests a
+    /// deadline, and an HTTP/2 server closes a connection on which many calls are cancelled.
+    async fn answer<T>(&self, call: impl Future<Output = Result<Response<T>, Status>>) -> Rpc<T> {
+        let _permit = self.link()?.raft_calls.try_acquire_owned().map_err(|_| {
+            RPCError::Unreachable(Unreachable::from_string(
+                "the peer has not answered earlier calls",
+            ))
+        })?;
+        #[cfg(feature = "test-support")]
+        let call = crate::test_support::drop_late_answer(self.links.host(), self.heartbeat, call);
+        call.await
+            .map(Response::into_inner)
+            .map_err(|status| failed(&status))
+    }
+
     async fn send_heartbeat(
-        link: Link,
+        &self,
         request: AppendEntriesRequest<TypeConfig>,
-        limit: Duration,
     ) -> Rpc<AppendResult<TypeConfig>> {
-        let mut fast = link.fast;
+        let mut fast = self.leader_link()?.fast;
         let mut request = proto::AppendRequest::from(request);
         // openraft's heartbeats follow the last acknowledged entry.
         request.acknowledged = request.previous.map_or(0, |id| id.index);
         let call = fast.heartbeat(request);
-        let reply = tokio::time::timeout(limit, call)
-            .await
-            .map_err(|_| late("heartbeat"))?
-            .map_err(|status| failed(&status))?;
-        reply.into_inner().try_into().map_err(malformed)
+        self.answer(call).await?.try_into().map_err(malformed)
     }
 
     async fn ask_vote(
         &self,
         request: VoteRequest<TypeConfig>,
         pre: bool,
-        option: RPCOption,
     ) -> Rpc<VoteResponse<TypeConfig>> {
         let mut fast = self.link()?.fast;
         let call = fast.vote(proto::VoteRequest::from((request, pre)));
-        let reply = tokio::time::timeout(option.hard_ttl(), call)
-            .await
-            .map_err(|_| late("vote"))?
-            .map_err(|status| failed(&status))?;
-        reply.into_inner().try_into().map_err(malformed)
+        self.answer(call).await?.try_into().map_err(malformed)
     }
 }
 
@@ -143,7 +152,7 @@ impl NetStreamAppend<TypeConfig> for RaftClient {
     fn stream_append<'s, S>(
         &'s mut self,
         mut input: S,
-        option: RPCOption,
+        _option: RPCOption,
     ) -> BoxFuture<'s, Rpc<BoxStream<'s, Rpc<AppendResult<TypeConfig>>>>>
     where
         S: Stream<Item = AppendEntriesRequest<TypeConfig>> + OptionalSend + Unpin + 'static,
@@ -152,11 +161,11 @@ impl NetStreamAppend<TypeConfig> for RaftClient {
             let Some(first) = input.next().await else {
                 return Ok(futures::stream::empty().boxed());
             };
-            let link = self.link()?;
             if self.heartbeat {
-                let reply = Self::send_heartbeat(link, first, option.hard_ttl()).await;
+                let reply = self.send_heartbeat(first).await;
                 return Ok(futures::stream::once(async { reply }).boxed());
             }
+            let link = self.leader_link()?;
             // The first request may be a probe without entries, which must not wait.
             let mut first = proto::AppendRequest::from(first);
             let acknowledged = &self.acknowledged;
@@ -187,17 +196,17 @@ impl NetVote<TypeConfig> for RaftClient {
     async fn vote(
         &mut self,
         request: VoteRequest<TypeConfig>,
-        option: RPCOption,
+        _option: RPCOption,
     ) -> Rpc<VoteResponse<TypeConfig>> {
-        self.ask_vote(request, false, option).await
+        self.ask_vote(request, false).await
     }
 
     async fn pre_vote(
         &mut self,
         request: VoteRequest<TypeConfig>,
-        option: RPCOption,
+        _option: RPCOption,
     ) -> Rpc<VoteResponse<TypeConfig>> {
-        self.ask_vote(request, true, option).await
+        self.ask_vote(request, true).await
     }
 }
 
@@ -205,15 +214,11 @@ impl NetTransferLeader<TypeConfig> for RaftClient {
     async fn transfer_leader(
         &mut self,
         request: TransferLeaderRequest<TypeConfig>,
-        option: RPCOption,
+        _option: RPCOption,
     ) -> Rpc<TransferLeaderResponse<TypeConfig>> {
         let mut fast = self.link()?.fast;
         let call = fast.transfer_leader(proto::TransferRequest::from(&request));
-        let reply = tokio::time::timeout(option.hard_ttl(), call)
-            .await
-            .map_err(|_| late("transfer"))?
-            .map_err(|status| failed(&status))?
-            .into_inner();
+        let reply = self.answer(call).await?;
         if reply.refused.is_empty() {
             Ok(Ok(()))
         } else {
@@ -232,11 +237,11 @@ impl NetSnapshot<TypeConfig> for RaftClient {
         cancel: impl Future<Output = ReplicationClosed> + OptionalSend + 'static,
         option: RPCOption,
     ) -> Result<SnapshotResponse<TypeConfig>, StreamingError<TypeConfig>> {
-        let mut bulk = self.link()?.bulk;
+        let mut bulk = self.leader_link()?.bulk;
         let (sender, receiver) = mpsc::channel(4);
         let data = Arc::clone(&snapshot.snapshot);
         // The reader ends by itself when the receiver is dropped.
-        let host = self.host.clone();
+        let host = self.links.host().clone();
         let reader = tokio::spawn(async move { send_pieces(&host, &vote, data, &sender).await });
         let call = bulk.snapshot(tokio_stream::wrappers::ReceiverStream::new(receiver));
         tokio::pin!(cancel);
@@ -245,7 +250,7 @@ impl NetSnapshot<TypeConfig> for RaftClient {
             reply = tokio::time::timeout(option.hard_ttl(), call) => reply,
         };
         let reply = reply
-            .map_err(|_| late("snapshot"))?
+            .map_err(|_| RPCError::Network(NetworkError::from_string("the snapshot timed out")))?
             .map_err(|status| failed(&status));
         let read = reader.await;
         if let Ok(Err(error)) = &read

@@ -24,7 +24,7 @@ use tonic::transport::Server;
 use tonic::transport::server::Connected;
 
 use super::Service;
-use crate::peer::{Breakable, KEEP_ALIVE, MESSAGE_BYTES};
+use crate::peer::{Breakable, KEEP_ALIVE, MESSAGE_BYTES, PING_TIMEOUT};
 use crate::tls::PeerCertificate;
 use crate::wire::proto::peer_server::PeerServer;
 
@@ -39,8 +39,11 @@ const JOINER_LIFETIME: Duration = Duration::from_secs(30);
 /// Octets of a message, and calls at a time, on a connection without a certificate.
 const JOIN_BYTES: usize = 64 << 10;
 const JOINS_MAX: usize = 2;
-/// The only call taken without a certificate.
-const JOIN: &str = "/muster.peer.v1.Peer/Join";
+/// The only calls taken without a certificate.
+const OPEN_CALLS: [&str; 2] = [
+    "/muster.peer.v1.Peer/Join",
+    "/muster.peer.v1.Peer/ProveRecovery",
+];
 
 /// What a connection tells the service about its other end.
 #[derive(Clone)]
@@ -93,8 +96,8 @@ impl Connected for PeerIo {
     }
 }
 
-/// Checks connections before their calls are read. Without a certificate, only a small request to
-/// join is allowed.
+/// Checks connections before their calls are read. Without a certificate, only small requests for
+/// [`OPEN_CALLS`] are allowed.
 #[derive(Clone)]
 struct PeerAcceptor {
     members: PeerServer<Service>,
@@ -126,7 +129,7 @@ impl tower::Service<http::Request<Body>> for PeerAcceptor {
         if origin.certificate.is_some() {
             return self.members.call(request);
         }
-        if request.uri().path() != JOIN {
+        if !OPEN_CALLS.contains(&request.uri().path()) {
             return refuse(Status::unauthenticated("a client certificate is required"));
         }
         let Ok(permit) = Arc::clone(&origin.joins).try_acquire_owned() else {
@@ -247,7 +250,7 @@ pub async fn serve(
     };
     let serving = Server::builder()
         .http2_keepalive_interval(Some(KEEP_ALIVE * 2))
-        .http2_keepalive_timeout(Some(KEEP_ALIVE * 2))
+        .http2_keepalive_timeout(Some(PING_TIMEOUT * 2))
         .initial_stream_window_size(4 << 20)
         .initial_connection_window_size(16 << 20)
         .max_concurrent_streams(1024)

@@ -14,7 +14,6 @@ use tonic::{Extensions, Request, Response, Status, Streaming};
 use uuid::Uuid;
 
 use super::listen::Origin;
-use crate::artifacts;
 use crate::cluster::{Cluster, Parts};
 use crate::leadership::ended_leader;
 use crate::node::ForeignCaller;
@@ -23,6 +22,7 @@ use crate::store::{RaftSnapshot, Receiver};
 use crate::tls::{PeerCertificate, cluster_in, peer_name};
 use crate::types::{TypeConfig, Vote};
 use crate::wire::{ballot_of, proto, required_vote};
+use crate::{artifacts, superseded};
 
 type Reply<T> = Result<Response<T>, Status>;
 type Replies<T> = Pin<Box<dyn Stream<Item = Result<T, Status>> + Send>>;
@@ -218,6 +218,18 @@ impl proto::peer_server::Peer for Service {
     async fn join(&self, request: Request<proto::JoinRequest>) -> Reply<proto::JoinReply> {
         let reply = self.parts.membership.admit(request.into_inner()).await?;
         Ok(Response::new(reply))
+    }
+
+    async fn prove_recovery(
+        &self,
+        request: Request<proto::ProveRecoveryRequest>,
+    ) -> Reply<proto::RecoveryProof> {
+        let cluster = request.get_ref().cluster.parse();
+        let cluster = cluster.map_err(|_| Status::invalid_argument("not the id of a cluster"))?;
+        let proof = superseded::proof_for(&self.parts.node, cluster).await;
+        proof
+            .map(Response::new)
+            .ok_or_else(|| Status::not_found("this node has not taken over from that cluster"))
     }
 
     type AppendStream = Replies<proto::AppendReply>;

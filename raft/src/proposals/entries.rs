@@ -20,7 +20,8 @@ const ENTRIES_IN_FLIGHT: usize = 8;
 /// Fewer wait until one of those entries is done. An entry costs the nodes as much as about ten
 /// proposals, so larger entries save time on a busy node.
 const GATHERED: usize = 128;
-/// How long fewer wait at most.
+/// How long fewer wait at most. If commits are slow they wait longer, so that the entries in flight are spread over the
+/// time of a commit.
 const GATHERING_MAX: Duration = Duration::from_millis(10);
 /// Commands in one log entry. Commands inside of bundles count too.
 const ENTRY_COMMANDS_MAX: usize = 1024;
@@ -47,12 +48,13 @@ pub async fn run(node: Arc<Node>, queue: mpsc::Receiver<Ticket>) {
                 landed.notified().await;
             }
         };
+        let spacing = node.latency().for_commit() / ENTRIES_IN_FLIGHT as u32;
         tokio::select! {
             biased;
             () = on_its_way => {}
             () = batches.gather(GATHERED) => {}
             // An entry that is stuck does not delay the others.
-            () = tokio::time::sleep(GATHERING_MAX) => {}
+            () = tokio::time::sleep(GATHERING_MAX.max(spacing)) => {}
         }
         let Some(tickets) = batches.next().await else {
             return;

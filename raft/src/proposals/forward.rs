@@ -117,7 +117,7 @@ async fn leader_lost(node: &Node, leader: u64) {
     if !changed {
         std::future::pending::<()>().await;
     }
-    tokio::time::sleep(Duration::from_millis(100)).await;
+    tokio::time::sleep(Duration::from_millis(100) + node.latency().round_trip).await;
 }
 
 fn certainly_not_done(status: &Status) -> bool {

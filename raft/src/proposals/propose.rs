@@ -74,7 +74,7 @@ impl Proposals {
             let mut view = self.node.view.clone();
             view.mark_unchanged();
             let _ = tokio::time::timeout(RETRY, view.changed()).await;
-            if Instant::now() >= deadline || self.node.minority.lasts() {
+            if Instant::now() >= deadline || self.node.is_in_minority() {
                 return Err(if open {
                     Error::Timeout
                 } else {
@@ -96,7 +96,7 @@ impl Proposals {
                 Ok(Ok(answered)) => return Some(answered),
                 // The node is stopping.
                 Ok(Err(_)) => return None,
-                Err(_) if Instant::now() >= deadline || self.node.minority.lasts() => return None,
+                Err(_) if Instant::now() >= deadline || self.node.is_in_minority() => return None,
                 Err(_) => {}
             }
         }

@@ -10,9 +10,9 @@ use tokio::time::Instant;
 use crate::node::{Contact, Node};
 use crate::wire::{Ballot, ballot_of};
 
-/// A node believes in a quorum for up to 1.7 s after the last acknowledgement. So a quorum that it reports this long
-/// after a node began to refuse all calls does not include that node.
-const QUORUM_MEMORY: Duration = Duration::from_secs(3);
+/// A node believes in a quorum for up to 1.7 s after the last acknowledgement, and on the slowest link for 3 s. So a
+/// quorum that it reports this long after a node began to refuse all calls does not include that node.
+const QUORUM_MEMORY: Duration = Duration::from_secs(4);
 
 /// An upper bound for the promises that this node has forgotten.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -26,7 +26,7 @@ use crate::heartbeat::{Heartbeats, StatusSources};
 use crate::host::Host;
 use crate::identity::{Files, Identity};
 use crate::leadership::{
-    Leadership, leave_with_faulty_disk, step_down_when_stuck, succeed_ended_leader,
+    Leadership, leave_with_faulty_disk, step_down_when_stuck, succeed_ended_leader, time_elections,
 };
 use crate::lease_promises::LeasePromises;
 use crate::membership::{self, Membership};
@@ -39,6 +39,7 @@ use crate::questions::Questions;
 use crate::reads::Reads;
 use crate::rollback::Rollback;
 use crate::secrets::Secrets;
+use crate::status::UnreachableAddresses;
 use crate::store::{self, Memory, OpenStores, Raft};
 use crate::tls::{self, CertificateHolder, NodeKey, Sealer};
 use crate::types::Address;
@@ -149,6 +150,7 @@ pub async fn assemble(
         disk,
         links,
         peers: PeerStatus::new(),
+        latency: Mutex::default(),
         minority: Minority::default(),
         health: watch::Sender::new(Health::new(
             HealthState::NoQuorum,
@@ -195,9 +197,10 @@ pub async fn assemble(
     });
     let cluster = Cluster {
         parts: Arc::new(Parts {
-            membership: Membership::new(&node, &proposals, &leadership, &secrets),
+            membership: Membership::new(&node, &proposals, &leadership, &secrets, &artifacts),
             questions: Questions::new(&node),
             copies: Copies::new(&node, &proposals),
+            unreachable: UnreachableAddresses::default(),
             stopped: OnceCell::new(),
             node,
             proposals,
@@ -242,6 +245,7 @@ pub fn meet_peers(cluster: &Cluster) {
     let parts = &cluster.parts;
     let node = &parts.node;
     node.spawn(Arc::clone(&parts.pulse).run());
+    node.spawn(time_elections(Arc::clone(node)));
     node.spawn(succeed_ended_leader(Arc::clone(node)));
     node.spawn(step_down_when_stuck(
         Arc::clone(&parts.leadership),
@@ -254,6 +258,7 @@ pub fn meet_peers(cluster: &Cluster) {
         Arc::clone(&parts.proposals),
         Arc::clone(&parts.credentials),
     ));
+    node.spawn(Arc::clone(&parts.promises).unblock_addresses(Arc::clone(&parts.proposals)));
     node.spawn(Arc::clone(&parts.artifacts).keep_up());
 }
 

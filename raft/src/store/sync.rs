@@ -5,13 +5,13 @@
 
 use std::io;
 use std::sync::Arc;
-use std::time::Instant;
 
 use muster_storage::engine::Log;
 use openraft::storage::IOFlushed;
 use tokio::sync::mpsc::error::SendError;
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use tokio::sync::oneshot;
+use tokio::time::Instant;
 
 use crate::disk::Disk;
 use crate::host::Host;
@@ -95,7 +95,7 @@ impl SyncWorker {
     pub fn run(mut self, mut waiters: UnboundedReceiver<Waiter>) {
         while let Some(first) = waiters.blocking_recv() {
             let batch = Self::gather(first, &mut waiters);
-            self.settle(batch);
+            self.settle(batch, Instant::now());
         }
     }
 
@@ -105,14 +105,14 @@ impl SyncWorker {
         std::iter::once(first).chain(more).collect()
     }
 
-    /// One sync for a whole batch.
-    pub fn settle(&mut self, batch: Vec<Waiter>) {
+    /// One sync for a whole batch, which has begun at `start`.
+    pub fn settle(&mut self, batch: Vec<Waiter>, start: Instant) {
         if self.failed.is_none() && !self.unsafe_no_sync {
-            let start = Instant::now();
             if let Err(error) = self.disk.write_blocking(|| self.log.sync()) {
                 tracing::error!(%error, "cannot sync the log; this node stops taking part");
                 self.failed = Some(error);
             }
+            self.disk.note_sync(start.elapsed());
             metrics::histogram!("muster_raft_log_sync_seconds").record(start.elapsed());
             metrics::counter!("muster_raft_log_syncs_total").increment(1);
         }

@@ -1,7 +1,10 @@
 //! Bugs that the simulation switches on in a node, to prove that its checks find them.
 
+use std::time::Duration;
+
 use bytes::Bytes;
 use muster_storage::{Outcome, Revision, State, schema};
+use tonic::Status;
 
 use crate::host::Host;
 use crate::node::Node;
@@ -26,6 +29,12 @@ pub enum Defect {
     TrustWallClock,
     /// A node gives out a script again by what it has applied, without asking a quorum.
     ScriptFromOldState,
+    /// The answer to a heartbeat is thrown away after 60 ms, and that to a vote after 100 ms.
+    DropLateAnswers,
+    /// A live node is removed although it has the last copy of a file.
+    RemoveLastCopy,
+    /// The leader unblocks the address of a changed reservation, whether the other members have the change or not.
+    UnblockAlone,
 }
 
 impl Defect {
@@ -56,4 +65,18 @@ pub fn outcomes_before_commit(node: &Node, entry: &Bytes) -> Option<Vec<Outcome>
     let (raft, bytes) = (node.raft.clone(), EntryBytes(entry.clone()));
     tokio::spawn(async move { raft.client_write(bytes).await });
     Some(outcomes.into_iter().map(|(outcome, _)| outcome).collect())
+}
+
+/// The call, which has a deadline with [`Defect::DropLateAnswers`].
+pub async fn drop_late_answer<T>(
+    host: &Host,
+    is_heartbeat: bool,
+    call: impl Future<Output = Result<T, Status>>,
+) -> Result<T, Status> {
+    if !Defect::DropLateAnswers.is_in(host) {
+        return call.await;
+    }
+    let deadline = Duration::from_millis(if is_heartbeat { 60 } else { 100 });
+    let answer = tokio::time::timeout(deadline, call).await;
+    answer.unwrap_or_else(|_| Err(Status::deadline_exceeded("the answer is late")))
 }

@@ -7,7 +7,7 @@ mod host;
 mod wire;
 
 pub use defects::Defect;
-pub(crate) use defects::{outcomes_before_commit, trusted_wall};
+pub(crate) use defects::{drop_late_answer, outcomes_before_commit, trusted_wall};
 pub use host::SimulatedHost;
 pub use wire::{SimulatedLink, Wire};
 
@@ -16,7 +16,7 @@ pub use crate::disk::Disk;
 pub use crate::host::Host;
 pub use crate::identity::Identity;
 pub use crate::membership::members;
-pub use crate::peer::{Gate, REMOVED, root_cause};
+pub use crate::peer::{CONNECT_TIMEOUT, Gate, KEEP_ALIVE, PING_TIMEOUT, REMOVED, root_cause};
 pub use crate::peer_server::{Origin, Service, members_server};
 pub use crate::proposals::PROPOSAL_BYTES_MAX;
 pub use crate::start::{NewCluster, Setup, assemble, founding, meet_peers, propose_founding};

@@ -71,7 +71,7 @@ impl KeySuccession {
     }
 }
 
-fn key_hash(certificate: &CertificateDer<'_>) -> Option<[u8; 32]> {
+pub fn key_hash(certificate: &CertificateDer<'_>) -> Option<[u8; 32]> {
     let parsed = ParsedCertificate::try_from(certificate).ok()?;
     Some(Sha256::digest(parsed.subject_public_key_info()).into())
 }
@@ -100,7 +100,7 @@ pub fn leads(
     false
 }
 
-fn is_signed(
+pub fn is_signed(
     link: &CertificateDer<'_>,
     signer: &CertificateDer<'_>,
     name: &ServerName<'_>,

@@ -5,6 +5,7 @@ mod authority;
 mod config;
 mod holder;
 mod key_succession;
+mod recovery_proof;
 mod token;
 
 pub use authority::{
@@ -14,6 +15,7 @@ pub use authority::{
 pub use config::{Dialler, api_server, crypto, join_client, peer_client, peer_server};
 pub use holder::{CertificateHolder, Credential};
 pub use key_succession::KeySuccession;
+pub use recovery_proof::RecoveryClaim;
 pub use token::Token;
 
 use std::sync::{Arc, OnceLock};

@@ -3,24 +3,29 @@
 use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
-use muster_types::cluster::{self as api, Node};
+use muster_storage::{Command, NodeId};
+use muster_types::cluster::{self as api, LastCopy, Node, NodeImpact, RemovedNode};
 use muster_types::resource::Resource;
 use muster_types::{Code, Problem};
 
 use super::orders;
 use crate::access::Access;
+use crate::cluster_error::OrProblem as _;
 use crate::query::Item;
 use crate::rest::handlers::Encoded;
 use crate::rest::handlers::Handlers;
+use crate::rest::request::body::Document;
 use crate::rest::request::extract::Key;
-use crate::rest::write::AuthenticatedCaller;
 use crate::rest::write::conditions::Conditions;
+use crate::rest::write::{AuthenticatedCaller, write};
 use crate::rest::{DONE, lookup};
 use crate::{App, Shared};
 
 pub fn bind(handlers: &mut Handlers) {
     handlers.on(&api::GET_NODE, get_one);
+    handlers.on(&api::GET_NODE_IMPACT, get_impact);
     handlers.on(&api::DELETE_NODE, remove);
+    handlers.on(&api::CONFIRM_NODE_OFF, confirm_off);
 }
 
 async fn get_one(
@@ -42,30 +47,76 @@ async fn remove(
 ) -> Result<StatusCode, Problem> {
     let author = orders::authorize(&app, &caller.access)?;
     conditions.check()?;
-    check_journal_stays(&app, &key)?;
     tracing::info!(node = key, actor = caller.access.actor.0, "removing a node");
     let removed = app.cluster.remove(&key, author).await;
     removed.map_err(|error| app.refusal(error))?;
     Ok(DONE)
 }
 
-/// Refuses to remove a live node while the others still lack a file of the journal that it has.
-fn check_journal_stays(app: &App, key: &str) -> Result<(), Problem> {
-    let (node, placement) = (app.cluster.find(key).ok(), app.cluster.placement());
-    let is_needed = app.cluster.read(|state| {
-        let member = node.and_then(|id| state.member(id));
-        member.is_some_and(|member| {
-            state.all_journal_files().any(|it| {
-                placement.holders(&it.sha256) == [&member.name]
-                    && !placement.missing(&it.sha256).is_empty()
-            })
-        })
+async fn confirm_off(
+    State(app): State<Shared>,
+    AuthenticatedCaller(caller): AuthenticatedCaller,
+    body: Document<RemovedNode>,
+) -> Result<StatusCode, Problem> {
+    let RemovedNode { node: key } = body.read()?;
+    let unconfirmed = app
+        .cluster
+        .read_linear(|state| state.unconfirmed_nodes().to_vec())
+        .await;
+    let mut named = unconfirmed.map_err(|error| app.refusal(error))?;
+    named.retain(|removed| removed.name == key || removed.id.to_string() == key);
+    let node = match named.as_slice() {
+        [removed] => removed.id,
+        [] => {
+            let why = format!(
+                "no removed node `{key}` needs a confirmation; `muster cluster status` lists those that do"
+            );
+            return Err(Problem::new(Code::NotFound, why));
+        }
+        several => {
+            let ids =
+                Vec::from_iter(several.iter().map(|removed| removed.id.to_string())).join(", ");
+            let why = format!(
+                "several removed nodes had the name `{key}`; confirm each by its id: {ids}"
+            );
+            return Err(Problem::new(Code::Conflict, why));
+        }
+    };
+    write(&app, caller, None, Command::ConfirmNodeOff { node }).await?;
+    Ok(DONE)
+}
+
+async fn get_impact(State(app): State<Shared>, Key(key): Key) -> Result<Json<NodeImpact>, Problem> {
+    let node = app.cluster.find(&key).or_problem()?;
+    Ok(Json(impact(&app, node).await))
+}
+
+/// What the site would lack without a node.
+pub(super) async fn impact(app: &App, node: NodeId) -> NodeImpact {
+    let name = app
+        .cluster
+        .read(|state| Some(state.member(node)?.name.clone()));
+    let name = name.unwrap_or_else(|| node.to_string());
+    let last = app.cluster.last_copies(node).await;
+    let files = last.summary().map(|files| {
+        format!("only node `{name}` has {files}; no other node can serve or copy that while `{name}` is down")
     });
-    if is_needed {
-        let why = format!(
-            "only node `{key}` has some files of the journal; wait until `muster doctor` no longer says that other nodes lack them"
-        );
-        return Err(Problem::new(Code::Conflict, why));
+    let networks = app.node.networks_served_only_by(node).into_iter().map(|network| {
+        format!("machines in {network} reach only node `{name}`, and cannot boot while it is down; run `muster doctor`")
+    });
+    let mut warnings = Vec::from_iter(files.into_iter().chain(networks));
+    // Whoever runs a single node knows all that.
+    if app.cluster.read(|state| state.members().count()) == 1 {
+        warnings.clear();
     }
-    Ok(())
+    let last_copies = last.files.into_iter().map(|file| LastCopy {
+        name: file.name,
+        size: file.size,
+        copied: file.copied,
+    });
+    NodeImpact {
+        live: last.is_live,
+        last_copies: last_copies.collect(),
+        warnings,
+    }
 }

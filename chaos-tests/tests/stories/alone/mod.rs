@@ -2,3 +2,4 @@
 
 mod failover;
 mod idle;
+mod slow_site;

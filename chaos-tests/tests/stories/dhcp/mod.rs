@@ -8,6 +8,7 @@ mod interfaces;
 mod leader_dies;
 mod lease_history;
 mod load_tool;
+mod lone_node;
 mod mass_start;
 mod minority;
 mod old_server;

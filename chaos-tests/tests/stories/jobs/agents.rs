@@ -2,11 +2,38 @@
 
 use anyhow::{Context, Result, ensure};
 use muster_chaos::lab::container::Container;
-use muster_chaos::lab::wait_until;
+use muster_chaos::lab::{service_address, wait_until};
 use serde_json::Value;
 
 use super::{Site, count, has, wait_for_line};
 use crate::{TIMEOUT, curl};
+
+#[test]
+#[ignore = "needs the lab"]
+fn an_agent_finds_the_cluster_at_the_virtual_ip_when_the_nodes_have_moved() -> Result<()> {
+    Site::run(1, 1, |site, machines| {
+        let (cluster, machine) = (&site.cluster, &machines[0]);
+        cluster.apply("kind: workflow\nname: short\nsteps: [{task: gated}]\n")?;
+        service_address::set(cluster)?;
+        machine.shell("systemctl restart muster-agent")?;
+        let knows_it = format!(
+            "grep -F {}: /var/lib/muster-agent/settings.json",
+            service_address::ADDRESS
+        );
+        wait_until("the agent to know the virtual IP", TIMEOUT, || {
+            machine.shell(&knows_it).map(Some)
+        })?;
+
+        let node = cluster.node(0);
+        let gone = format!(
+            "table ip moved {{ chain in {{ type filter hook input priority 0; ip daddr {} tcp dport 8092 reject with tcp reset; }}; }}",
+            node.address()
+        );
+        node.host().run("nft", &[&gone])?;
+        machine.shell("systemctl restart muster-agent")?;
+        wait_for_line(machine, "/root/runs", site.order("short m1")?)
+    })
+}
 
 #[test]
 #[ignore = "needs the lab"]

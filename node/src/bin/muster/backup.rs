@@ -121,8 +121,24 @@ pub fn check(file: &Path, passphrase: Option<&str>) -> Result<Value, DataError> 
             "rows": backup.rows,
             "digest": backup.header.digest.to_string(),
             "artifacts": {"named": backup.artifacts.len(), "included": included.count()},
+            "artifacts_missing": report_unavailable(&backup.artifacts),
             "journal_missing": report_missing(&backup.journal_missing),
     }))
+}
+
+/// Warns of the artifacts that had to be left out, and returns their paths.
+fn report_unavailable(notes: &[muster_raft::ArtifactNote]) -> Vec<&str> {
+    let unavailable = notes.iter().filter(|note| note.unavailable);
+    let paths = Vec::from_iter(unavailable.map(|note| note.path.as_str()));
+    for path in &paths {
+        muster_cli::tell(
+            format_args!(
+                "muster: warning: the backup lacks the artifact `{path}`, which its node could not fetch; run `muster doctor`"
+            ),
+            "\n",
+        );
+    }
+    paths
 }
 
 /// Warns if files of the journal are missing, and returns which entries they had.

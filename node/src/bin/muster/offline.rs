@@ -35,6 +35,7 @@ pub fn run(printer: Printer, dir: &Path, command: &NodeCommand) -> Result<(), Da
         NodeCommand::Recover {
             i_know_writes_may_be_lost,
         } => recover::run(printer, dir, *i_know_writes_may_be_lost),
+        NodeCommand::Reinstate => recover::reinstate(printer, dir),
     }
 }
 

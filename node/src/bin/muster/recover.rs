@@ -35,6 +35,14 @@ pub fn run(printer: Printer, dir: &Path, accepted: bool) -> Result<(), DataError
     )?)
 }
 
+/// `muster node reinstate`.
+pub fn reinstate(printer: Printer, dir: &Path) -> Result<(), DataError> {
+    let successor = muster_raft::reinstate(dir)?;
+    Ok(printer.done(&format!(
+        "this node now ignores cluster {successor}; make sure that no node of that cluster runs, and restart this node"
+    ))?)
+}
+
 fn warning(loss: &Loss) -> String {
     let (term, index) = loss.last;
     let mut text = format!(
@@ -52,6 +60,9 @@ fn warning(loss: &Loss) -> String {
             "You give up node {} ({}). Never start it again with its present data directory.",
             member.name, member.address
         );
+    }
+    if !loss.can_stop_others {
+        text.push_str("The file node.key cannot be read, so those nodes will not stop by themselves if they start again.\n");
     }
     text.push('\n');
     text

@@ -54,16 +54,18 @@ impl Tree {
         let placement = self.cluster.placement();
         if client.service_address.is_some() && confirmed {
             // The holder makes all scripts, and must not send all kernels too. Nodes that drain stay last.
-            let serving = self
-                .cluster
-                .peers()
-                .iter()
-                .filter(|it| it.live && !it.draining)
-                .count();
+            let peers = self.cluster.peers();
+            let is_draining = |node: &NodeView| {
+                peers
+                    .iter()
+                    .any(|peer| peer.draining && peer.name == node.name)
+            };
+            let serving = nodes.iter().take_while(|node| !is_draining(node)).count();
             script::order(nodes.get_mut(..serving).unwrap_or_default(), mac);
         } else {
             script::order(nodes.get_mut(1..).unwrap_or_default(), mac);
         }
+        template::put_unreachable_last(&self.cluster, &mut nodes);
         let mut heading = Heading {
             machine: None,
             mac,

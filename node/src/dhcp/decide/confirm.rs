@@ -11,6 +11,8 @@ use super::{Action, Case, Reason};
 pub(super) enum Confirmable<'a> {
     /// Yes, for this many seconds.
     Yes(&'a Lease, u32),
+    /// There is no lease to confirm and no quorum, but the client may have its reserved address for this many seconds.
+    Reserved(u32),
     /// It would need a write.
     No,
     /// This node has not caught up since it started.
@@ -18,9 +20,20 @@ pub(super) enum Confirmable<'a> {
 }
 
 impl Case<'_> {
+    /// What this node can acknowledge without a write.
+    pub(super) fn confirmable(&self, address: Ipv4Addr) -> Confirmable<'_> {
+        let committed = self.committed_lease(address);
+        if !self.view.serves_alone || matches!(committed, Confirmable::Yes(..)) {
+            return committed;
+        }
+        self.state
+            .lease_without_quorum(self.client, address)
+            .map_or(committed, Confirmable::Reserved)
+    }
+
     /// Whether the lease can be confirmed now without a write: with a quorum for the full lease time, without one for
     /// what remains of the committed lease.
-    pub(super) fn confirmable(&self, address: Ipv4Addr) -> Confirmable<'_> {
+    fn committed_lease(&self, address: Ipv4Addr) -> Confirmable<'_> {
         let client = &self.request.client;
         let found = if self.view.quorum {
             // DNS takes the name of a client, and where it is, from its leases.

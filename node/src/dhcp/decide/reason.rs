@@ -18,6 +18,8 @@ pub enum Reason {
     NoReservation,
     /// The client takes over the reservation of its switch port, whose address is not free yet.
     PortHandover,
+    /// The reservation of the client has changed, and its address is not free yet.
+    ReservationBlocked,
     /// The client chose another server.
     ForeignServer,
     /// Without a quorum a node gives no new leases and writes nothing.
@@ -64,6 +66,7 @@ impl Reason {
             Self::NoIdentifier => "no_identifier",
             Self::NoAddress | Self::NoReservation => "no_address",
             Self::PortHandover => "port_handover",
+            Self::ReservationBlocked => "reservation_blocked",
             Self::ForeignServer => "foreign_server",
             Self::NoQuorum => "no_quorum",
             Self::NotCaughtUp => "not_caught_up",
@@ -97,6 +100,9 @@ impl Reason {
             Self::NoReservation => {
                 "the subnet's mode is `reserved-only`, and this client has no reservation, or its \
                  address is still taken"
+            }
+            Self::ReservationBlocked => {
+                "the reservation has changed, and its address is still blocked; `muster cluster status` says until when"
             }
             Self::PortHandover => {
                 "the client takes over the address of its switch port, and gets it when it asks again"

@@ -20,21 +20,26 @@ impl Case<'_> {
         self.reply(MessageType::Offer, address, Some(secs))
     }
 
+    pub(super) fn ack(&self, lease: &Lease, secs: u32) -> Reply {
+        let mut ack = self.ack_of(lease.address, lease.node, secs);
+        if let Some(value) = self.fqdn_reply(lease) {
+            ack.parameters.entry(fqdn::CODE).or_insert(value);
+        }
+        ack
+    }
+
     /// The ACK has the server identifier that the client named, because it accepts no other (RFC 2131 §4.4.1). If it
     /// named none, it gets that of the node that granted its lease, while that node is live.
-    pub(super) fn ack(&self, lease: &Lease, secs: u32) -> Reply {
-        let mut ack = self.reply(MessageType::Ack, lease.address, Some(secs));
+    pub(super) fn ack_of(&self, address: Ipv4Addr, granted_by: NodeId, secs: u32) -> Reply {
+        let mut ack = self.reply(MessageType::Ack, address, Some(secs));
         let demanded = self.request.relay.as_ref().and_then(|it| it.server_id);
         // A DISCOVER selects no server, even if it has option 54.
         let named = self.named_of_ours();
         ack.server_id = named
             .filter(|_| self.request.kind == MessageType::Request)
             .or(demanded)
-            .or_else(|| self.identifier_of(lease.node))
+            .or_else(|| self.identifier_of(granted_by))
             .unwrap_or(self.own);
-        if let Some(value) = self.fqdn_reply(lease) {
-            ack.parameters.entry(fqdn::CODE).or_insert(value);
-        }
         ack
     }
 

@@ -100,7 +100,7 @@ impl Service {
         let mut gossips = self.cluster.gossips();
         let (number, _) = uuid::Uuid::new_v4().as_u64_pair();
         self.cluster.gossip(message(QUESTION, number, &about));
-        let end = tokio::time::Instant::now() + PEER_TIMEOUT;
+        let end = tokio::time::Instant::now() + PEER_TIMEOUT + self.cluster.latency().round_trip;
         while !unheard.is_empty() {
             let (from, bytes) = match tokio::time::timeout_at(end, gossips.recv()).await {
                 Ok(Ok(heard)) => heard,

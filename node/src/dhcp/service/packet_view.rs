@@ -19,6 +19,7 @@ use crate::dhcp::rank;
 pub(super) struct ClusterView {
     pub now: Timestamp,
     quorum: bool,
+    serves_alone: bool,
     caught_up: bool,
     /// Peers that are live, and neither about to stop nor left behind.
     pub live: Vec<NodeId>,
@@ -32,6 +33,7 @@ impl Service {
         ClusterView {
             now: self.cluster.now(),
             quorum,
+            serves_alone: !quorum && self.cluster.may_serve_reservations_alone(),
             caught_up: self.cluster.caught_up_once(),
             answers_last: self.cluster.is_draining() || self.cluster.is_left_behind(),
             live: self.live.borrow().iter().copied().map(NodeId).collect(),
@@ -92,22 +94,43 @@ impl<'a> PacketView<'a> {
             let live = &self.cluster_view.live;
             self.state
                 .members()
-                .filter(|member| member.id == self.service.node || live.contains(&member.id))
+                .filter(|member| {
+                    member.id == self.service.node
+                        || (live.contains(&member.id) && !self.is_unreachable(member))
+                })
                 .filter(|member| member.identifiers.iter().any(on_link))
                 .map(|member| member.id)
                 .collect()
         })
     }
 
-    /// This node's place in the order of those that can answer. A node that is about to stop, or left behind, comes last.
+    /// This node's place in the order of those that can answer. A node that is about to stop, left behind or unreachable
+    /// comes last.
     pub fn rank(&self) -> Option<u32> {
         let sender = self.asked.request.sender();
         let servers = self.servers();
         let rank = rank::rank(sender, self.chosen(), servers, self.service.node);
-        match self.cluster_view.answers_last {
+        let own = self.state.member(self.service.node);
+        match self.cluster_view.answers_last || own.is_some_and(|own| self.is_unreachable(own)) {
             true => rank.map(|rank| rank.max(rank::last(servers))),
             false => rank,
         }
+    }
+
+    /// Whether the client would get no boot files from a node. Without a virtual IP, it loads them from the node that answers.
+    fn is_unreachable(&self, member: &muster_storage::model::Member) -> bool {
+        let client = &self.asked.request.client;
+        if !client.boots {
+            return false;
+        }
+        let on_link = self
+            .state
+            .subnets_of_link(&client.link)
+            .find_map(|subnet| member.address_in(&subnet.cidr));
+        self.service
+            .cluster
+            .unreachable_addresses()
+            .contains(on_link.map_or(member.address, Into::into))
     }
 
     /// The node that answers first.
@@ -160,6 +183,7 @@ impl<'a> PacketView<'a> {
             holder_lacks: &|_| false,
             boot_port: self.service.options.boot_port,
             quorum: cluster_view.quorum,
+            serves_alone: cluster_view.serves_alone,
             caught_up: cluster_view.caught_up,
             confirmed: stage == Stage::CaughtUp,
             insist: stage > Stage::First,

@@ -1,6 +1,6 @@
 //! Carries out the takeover of a switch port: probes the old device, and ends its lease if it does not answer.
 
-use super::{COMMIT_TIMEOUT, Exchange, Service};
+use super::{Exchange, Service};
 use crate::dhcp::decide::{Reason, Takeover};
 
 impl Service {
@@ -26,7 +26,8 @@ impl Service {
         }
         let proposal = takeover.proposal(|command| self.cluster.own_proposal(command));
         let outcome =
-            match tokio::time::timeout(COMMIT_TIMEOUT, self.cluster.propose(proposal)).await {
+            match tokio::time::timeout(self.commit_timeout(), self.cluster.propose(proposal)).await
+            {
                 Ok(Ok(outcome)) => outcome,
                 Ok(Err(_)) => return Some(Reason::NotCommitted),
                 Err(_) => return Some(Reason::CommitTimeout),

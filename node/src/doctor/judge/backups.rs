@@ -46,7 +46,7 @@ fn of_node(node: &Node) -> Option<Finding> {
         (None, Some(age)) if age > backups.every_secs.saturating_mul(2) => {
             format!("the newest backup in {dir} is {} hours old", age / 3600)
         }
-        _ => return None,
+        _ => return incomplete(&backups.missing),
     };
     Some(found(
         Severity::Warning,
@@ -54,5 +54,19 @@ fn of_node(node: &Node) -> Option<Finding> {
         finding,
         "a restore from this directory would lose more than the schedule allows",
         format!("check {dir} and the passphrase file; the node tries again by itself"),
+    ))
+}
+
+fn incomplete(missing: &[String]) -> Option<Finding> {
+    let first = missing.first()?;
+    Some(found(
+        Severity::Warning,
+        CHECK,
+        format!(
+            "the last scheduled backup lacks {} of the artifacts, such as `{first}`",
+            missing.len()
+        ),
+        "the node could not fetch them; it keeps its oldest backups too, which may have them",
+        "upload or delete the artifacts that no node has, and check that this node has room for all",
     ))
 }

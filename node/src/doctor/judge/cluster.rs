@@ -34,8 +34,13 @@ fn quorum(cluster: &ClusterFacts) -> Option<Finding> {
         Severity::Error,
         "quorum",
         "the node that answered has no quorum",
-        "it cannot give new leases, start installs or change objects; it still confirms existing \
-         leases until they end, and serves boot files",
+        &format!(
+            "it serves boot files, but cannot start installs or change objects; {}",
+            cluster
+                .minority_dhcp
+                .as_deref()
+                .unwrap_or("it grants no new leases")
+        ),
         match dead.as_slice() {
             [] => "check that the nodes reach each other on the peer port (8093 by default): run \
                    `muster cluster status` on each"
@@ -207,6 +212,13 @@ fn artifacts(cluster: &ClusterFacts) -> Vec<Finding> {
                 format!("bring back a node that had it, or upload it again: `muster artifacts upload FILE --path {path}`"),
             )
             .because("files that machines boot are on no live node"),
+            false if artifact.holders.len() == 1 => found(
+                Severity::Warning,
+                "artifacts",
+                format!("`{path}` is not on {missing} yet"),
+                "only one node has this file, so it is lost with that node",
+                format!("keep {} running; if this does not change, check the disks of the other nodes", artifact.holders.join(", ")),
+            ),
             false => found(
                 Severity::Note,
                 "artifacts",

@@ -1,4 +1,5 @@
-//! Nodes that are heard from but do not replicate, and second clusters on the address of a member.
+//! Nodes that are heard from but do not replicate, are slow or are not reached by machines, and
+//! second clusters on the address of a member.
 
 use muster_raft::HealthState;
 
@@ -23,6 +24,33 @@ pub fn findings(cluster: &ClusterFacts, nodes: &[Node]) -> Vec<Finding> {
             problem,
             "writes work now, but may stop when the leader fails",
             "repair the network between these nodes",
+        )
+    }));
+    findings.extend(cluster.slow.iter().map(|problem| {
+        found(
+            Severity::Warning,
+            "latency",
+            problem,
+            "leases and writes are slow, and beyond the limit a failed leader may not be replaced in time",
+            "give the node a faster disk or link, or take other load off it",
+        )
+    }));
+    findings.extend(cluster.unreachable.iter().map(|problem| {
+        found(
+            Severity::Warning,
+            "reachability",
+            problem,
+            "machines that are sent to this node do not boot, so it cannot stand in for another node",
+            "let machines and the other nodes reach its TFTP port and its boot port (UDP 69 and TCP 8091 by default)",
+        )
+    }));
+    findings.extend(cluster.blocked.iter().map(|problem| {
+        found(
+            Severity::Warning,
+            "blocked-addresses",
+            problem,
+            "the new client of a changed reservation does not get its address yet",
+            "see `After a power cut` in docs/operate/outages.md",
         )
     }));
     findings

@@ -266,6 +266,7 @@ impl World {
             },
             boot_port: 8091,
             quorum: self.quorum,
+            serves_alone: !self.quorum,
             caught_up: self.caught_up,
             confirmed,
             live: &|node| Some(node) != self.dead,

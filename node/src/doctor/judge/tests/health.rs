@@ -73,6 +73,7 @@ fn a_second_cluster_is_named_on_both_sides() {
 fn backups_that_are_missing_fail_or_are_overdue_are_reported() {
     let daily = |age_hours: u64, problem: Option<&str>| {
         Some(BackupFacts {
+            missing: Vec::new(),
             every_secs: 86_400,
             age_secs: Some(age_hours * 3600),
             problem: problem.map(str::to_owned),

@@ -1,0 +1,119 @@
+//! `muster cluster remove`, which waits until no file is lost with the node.
+
+use std::time::Duration;
+
+use indicatif::HumanBytes;
+use muster_client::{Call, Error as ClientError};
+use muster_types::cluster::{DELETE_NODE, GET_CLUSTER, GET_NODE_IMPACT, LastCopy, NodeImpact};
+use tokio::time::Instant;
+
+use super::{Context, Error, confirm};
+
+/// Between two lines of progress.
+const POLL: Duration = Duration::from_secs(2);
+
+/// What the site would lack without a node. None if the caller may not read that, or the server is too old to say it.
+pub async fn impact(context: &Context, node: &str) -> Result<Option<NodeImpact>, Error> {
+    match context
+        .client
+        .ask(Call::to(&GET_NODE_IMPACT, &[node]))
+        .await
+    {
+        Err(ClientError::Problem {
+            status: 403 | 404, ..
+        }) => Ok(None),
+        answer => Ok(Some(answer?)),
+    }
+}
+
+pub async fn remove(context: &Context, node: &str, wait: Duration) -> Result<(), Error> {
+    let impact = wait_for_copies(context, node, wait).await?;
+    match impact {
+        Some(impact) if !impact.live => confirm_loss(node, &impact.last_copies)?,
+        Some(impact) if impact.last_copies.is_empty() => warn(&impact.warnings),
+        _ => {}
+    }
+    context.client.send(Call::to(&DELETE_NODE, &[node])).await?;
+    remind_of_confirmation(context).await;
+    context.printer.done(&format!("node {node} is removed"))
+}
+
+/// Waits while other nodes can still copy files from the node. If the time runs out, the server refuses the removal.
+async fn wait_for_copies(
+    context: &Context,
+    node: &str,
+    wait: Duration,
+) -> Result<Option<NodeImpact>, Error> {
+    let began = Instant::now();
+    let mut has_waited = false;
+    loop {
+        let Some(impact) = impact(context, node).await? else {
+            return Ok(None);
+        };
+        let files = &impact.last_copies;
+        if has_waited && !impact.live && !files.is_empty() {
+            return Err(Error::Failed(format!(
+                "node {node} went down before its files were copied, and was not removed; start it again, or repeat \
+                 this command to give the files up"
+            )));
+        }
+        if files.is_empty()
+            || !impact.live
+            || began.elapsed() >= wait
+            || is_single_node(context).await?
+        {
+            return Ok(Some(impact));
+        }
+        eprintln!(
+            "muster: waiting for the files that only node {node} has: {} left, {} of {} copied",
+            files.len(),
+            HumanBytes(files.iter().map(|file| file.copied).sum()),
+            HumanBytes(files.iter().map(|file| file.size).sum()),
+        );
+        has_waited = true;
+        tokio::time::sleep(POLL).await;
+    }
+}
+
+/// Whether there is no other live node that could take a copy.
+async fn is_single_node(context: &Context) -> Result<bool, Error> {
+    let cluster = context.client.ask(Call::to(&GET_CLUSTER, &[])).await?;
+    Ok(cluster.nodes.iter().filter(|node| node.status.live).count() < 2)
+}
+
+/// Names the files that are lost with a dead node. Without a terminal the removal goes on, as scripts expect.
+fn confirm_loss(node: &str, files: &[LastCopy]) -> Result<(), Error> {
+    if files.is_empty() {
+        return Ok(());
+    }
+    for file in files {
+        eprintln!("muster: warning: no live node has `{}`", file.name);
+    }
+    eprintln!(
+        "muster: if node {node} has these files, they are lost with it, so keep its data directory"
+    );
+    if confirm::can_ask() {
+        confirm::require("Remove the node?")?;
+    }
+    Ok(())
+}
+
+/// Names the next step on a site with `reservations_without_quorum`.
+pub async fn remind_of_confirmation(context: &Context) {
+    // The removal is done, also if the node that was asked answers no more.
+    let Ok(cluster) = context.client.ask(Call::to(&GET_CLUSTER, &[]).once()).await else {
+        return;
+    };
+    for node in cluster.unconfirmed_nodes {
+        eprintln!(
+            "muster: power node {node} off for good, and then run `muster cluster confirm-off {node}`"
+        );
+    }
+}
+
+/// Prints the warnings of a server.
+pub fn warn(warnings: &[String]) {
+    for warning in warnings {
+        eprintln!("muster: warning: {warning}");
+    }
+}
