@@ -590,3 +590,23 @@ tests:
         eval_time: 15m
         exp_samples:
           - {labels: 'ALERTS{alertname="MusterLogLinesDropped", alertstate="firing", severity="warning", cluster="s", instance="n1", job="muster"}', value: 1}
+  - name: MusterPeerLinkSlow
+    interval: 1m
+    input_series:
+      - {series: 'muster_peer_round_trip_seconds{cluster="s", instance="n1", job="muster", peer="n2"}', values: '0.001+0x10 0.2+0x20'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertname="MusterPeerLinkSlow", alertstate="firing"}', eval_time: 12m, exp_samples: []}
+      - expr: 'ALERTS{alertname="MusterPeerLinkSlow", alertstate="firing"}'
+        eval_time: 25m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="MusterPeerLinkSlow", alertstate="firing", severity="warning", cluster="s", instance="n1", job="muster", peer="n2"}', value: 1}
+  - name: MusterNodeUnreachable
+    interval: 1m
+    input_series:
+      - {series: 'muster_unreachable_addresses{cluster="s", instance="n1", job="muster"}', values: '0+0x10 1+0x20'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertname="MusterNodeUnreachable", alertstate="firing"}', eval_time: 12m, exp_samples: []}
+      - expr: 'ALERTS{alertname="MusterNodeUnreachable", alertstate="firing"}'
+        eval_time: 15m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="MusterNodeUnreachable", alertstate="firing", severity="warning", cluster="s", instance="n1", job="muster"}', value: 1}

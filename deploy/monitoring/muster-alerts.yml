@@ -36,7 +36,8 @@ groups:
           summary: "Cluster {{ $labels.cluster }} has no quorum."
           description: >-
             No node can reach more than half of the voters. The cluster cannot write anything: no new leases, no
-            changes, no installs. The nodes still confirm existing leases until they end, and still serve boot files.
+            changes, no installs. The nodes still serve boot files. Those that have not restarted since still confirm
+            existing leases until they end.
           action: >-
             Start the nodes that are down, or repair the network between them. `muster cluster status` lists the voters.
             Do not delete any data. If most disks are lost for good: docs/operate/backup.md, "Last resort".
@@ -101,7 +102,7 @@ groups:
             none has a fault, save the logs of all nodes and restart one node after the other.
 
       - alert: MusterLeaderChangesOften
-        expr: max by (cluster) (increase(muster_raft_leader_changes_total[15m])) > 8
+        expr: max by (cluster) (increase(muster_raft_leader_changes_total[15m])) > 4
         labels: {severity: warning}
         annotations:
           summary: "The leader of cluster {{ $labels.cluster }} changes too often."
@@ -298,6 +299,28 @@ groups:
           action: >-
             Check what else uses the disk (`iostat -x 1`), and its health (`smartctl`). If this node leads, move
             leadership to another node with `muster cluster transfer`.
+
+      - alert: MusterPeerLinkSlow
+        expr: muster_peer_round_trip_seconds > 0.125
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "A round trip from {{ $labels.instance }} to {{ $labels.peer }} takes {{ $value | humanizeDuration }}."
+          description: >-
+            Leases and writes are slow. Failover is supported up to round trips of 250 ms.
+          action: >-
+            Check whether downloads fill the link. `muster cluster status` shows the round trips between all nodes.
+
+      - alert: MusterNodeUnreachable
+        expr: muster_unreachable_addresses > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "Machines do not reach {{ $labels.instance }}."
+          description: >-
+            The node does not answer TFTP or HTTP boot in a network of the machines, so it cannot stand in for another node.
+          action: >-
+            `muster doctor` names the address. Check the firewall of the node, its cable, and the VLAN of its switch port.
 
       - alert: MusterDiskHangs
         expr: muster_raft_disk_wait_seconds > 2

@@ -1,6 +1,6 @@
 // Orders to the cluster and its nodes.
 
-import { call } from '../api/request';
+import { call, problemOf, read } from '../api/request';
 import { command } from '../site/words';
 import { nothing, type Plan } from './plan.svelte';
 
@@ -12,16 +12,30 @@ function order(path: string, body: object, ...notes: string[]): Plan['run'] {
   };
 }
 
+/** What the site lacks without a node. Older versions do not say that. */
+async function warningsAbout(node: string): Promise<string[]> {
+  try {
+    return (await read('/nodes/{key}/impact', { $: node })).warnings;
+  } catch (error) {
+    if (problemOf(error).status === 404) return [];
+    throw error;
+  }
+}
+
 export const drain = (node: string): Plan => ({
   title: `Drain ${node}`,
   verb: 'Drain',
   command: command('cluster', 'drain', node),
-  run: order(
-    'drain',
-    { node },
-    `Node \`${node}\` hands leadership over, finishes its transfers, and does only what no other node can do.`,
-    'You can stop it then. It stays drained until it is started again, or until you end the drain.',
-  ),
+  run: async (how) => {
+    const warnings = await warningsAbout(node);
+    const run = order(
+      'drain',
+      { node },
+      `Node \`${node}\` hands leadership over, finishes its transfers, and does only what no other node can do.`,
+      'You can stop it then. It stays drained until it is started again, or until you end the drain.',
+    );
+    return { ...(await run(how)), warnings };
+  },
 });
 
 export const endDrain = (node: string): Plan => ({
@@ -37,6 +51,14 @@ export const replace = (dead: string, successor: string): Plan => ({
   command: command('cluster', 'replace', dead, successor),
   danger: `Node \`${dead}\` is removed for good. It cannot come back with its data.`,
   run: order('replace', { dead, new: successor }, `Node \`${successor}\` votes in the place of \`${dead}\`.`),
+});
+
+export const confirmOff = (node: string): Plan => ({
+  title: `Confirm that ${node} is off`,
+  verb: 'Confirm',
+  command: command('cluster', 'confirm-off', node),
+  doubts: [`If node \`${node}\` ever starts with its old data, two clients can get the same address.`],
+  run: order('confirm-off', { node }, 'Changed reservations no longer wait for this node.'),
 });
 
 export const renewCertificate = (node: string): Plan => ({

@@ -1,6 +1,6 @@
 <script lang="ts">
   import type { Schema } from '../../api/types';
-  import { drain, endDrain, replace } from '../../change/cluster';
+  import { confirmOff, drain, endDrain, replace } from '../../change/cluster';
   import { propose } from '../../change/plan.svelte';
   import Status from '../../parts/Status.svelte';
   import Table from '../../parts/Table.svelte';
@@ -11,10 +11,13 @@
   const {
     nodes,
     addresses = [],
+    unconfirmed = [],
     diagnosis,
   }: {
     nodes: Schema['ClusterNode'][];
     addresses?: Schema['ServiceAddress'][];
+    /** Removed nodes that may still serve reservations. */
+    unconfirmed?: string[];
     diagnosis?: Schema['Diagnosis'];
   } = $props();
   const isAdmin = $derived(session.offers('admin', 'cluster'));
@@ -36,6 +39,7 @@
   {#each nodes as node (node.id)}
     {@const disk = diskOf(diagnosis, node.name)}
     {@const successor = !node.live && successorOf(node)}
+    {@const roundTrips = Object.values(node.round_trips_ms ?? {})}
     <tr>
       <td>
         <strong>{node.name}</strong>
@@ -58,7 +62,11 @@
         {/if}
       </td>
       <td class="mono wide">{node.address}</td>
-      <td class="wide">{node.lag == null ? '–' : number(node.lag)}</td>
+      <td class="wide">
+        {node.lag == null ? '–' : number(node.lag)}
+        {#if node.sync_ms != null}<div class="nowrap">sync {node.sync_ms} ms</div>{/if}
+        {#if roundTrips.length}<div class="nowrap">RTT {Math.max(...roundTrips)} ms</div>{/if}
+      </td>
       {#if diagnosis}<td class="nowrap wide">{disk ? `${size(disk.free)} free` : '–'}</td>{/if}
       <td>{node.version}</td>
       {#if isAdmin}
@@ -76,3 +84,9 @@
     </tr>
   {/each}
 </Table>
+{#each new Set(isAdmin ? unconfirmed : []) as name (name)}
+  <p>
+    The removed node <strong>{name}</strong> may still serve reservations.
+    <button class="quiet" onclick={() => propose(confirmOff(name))}>Confirm that it is off…</button>
+  </p>
+{/each}

@@ -49,7 +49,12 @@
       <Loaded answer={cluster}>
         {#snippet children(it)}
           <Quorum cluster={it} />
-          <Nodes nodes={it.nodes} addresses={it.service_addresses} diagnosis={diagnosis.value} />
+          <Nodes
+            nodes={it.nodes}
+            addresses={it.service_addresses}
+            unconfirmed={it.unconfirmed_nodes}
+            diagnosis={diagnosis.value}
+          />
         {/snippet}
       </Loaded>
     {/if}
