@@ -439,7 +439,13 @@ impl Line {
                         scale * frame.data_ref().map_or(0, Bytes::len),
                     ) {
                         Some(delay) => {
-                            last = last.max(now + delay);
+                            // The pieces of a file fill the link, so each waits for the one before it.
+                            let leaves = if called == "Fetch" {
+                                last.max(now)
+                            } else {
+                                now
+                            };
+                            last = last.max(leaves + delay);
                             let frame = frame.map_data(|data| line.tamper(&called, data));
                             (last, Ok(frame))
                         }

@@ -305,6 +305,11 @@ pub fn belongs_to_cluster(data_dir: &Path) -> Result<bool, Error> {
     Ok(files.identity()?.is_some_and(|identity| identity.complete))
 }
 
+/// Why the node in a data directory has taken itself out of service, if it has. It then refuses to start.
+pub fn out_of_service(data_dir: &Path) -> Option<String> {
+    Files::at(data_dir).diverged().ok()?
+}
+
 /// The address at which the member in a data directory was last started, by its certificate. None if the certificate is
 /// missing or damaged, or if the member has had only a loopback address, as after a restore.
 pub fn certified_address(data_dir: &Path) -> Option<IpAddr> {

@@ -85,7 +85,7 @@ pub use disk::room_for_artifacts;
 pub use drain::Transfers;
 pub use error::Error;
 pub use follow::Follow;
-pub use identity::{belongs_to_cluster, certified_address};
+pub use identity::{belongs_to_cluster, certified_address, out_of_service};
 pub use keyring::{Digester, Keyring, Purpose};
 pub use latency::Latency;
 pub use lease_promises::{Hold, Keeper, VouchedByAll};

@@ -126,7 +126,10 @@ impl<'a> Site<'a> {
     fn hurt_by(&self, kind: ObjectKind, key: &str) -> Vec<String> {
         match kind {
             ObjectKind::Subnet6 => ipv6::of_subnet(self, key),
-            ObjectKind::Reservation => Vec::from_iter(leases::of_reservation(self, key)),
+            ObjectKind::Reservation => leases::of_reservation(self, key)
+                .into_iter()
+                .chain(leases::of_blocked_address(self, key))
+                .collect(),
             ObjectKind::Profile => Vec::from_iter(self.lost_job_values(key)),
             ObjectKind::Zone => Vec::from_iter(names::of_zone(self, key)),
             ObjectKind::Settings => names::of_settings(self, key),

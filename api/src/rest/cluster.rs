@@ -47,8 +47,12 @@ pub fn bind(handlers: &mut Handlers) {
 }
 
 /// The state of the cluster as this node sees it, with or without a quorum.
-async fn status(State(app): State<Shared>) -> Json<Cluster> {
+async fn status(State(app): State<Shared>, access: Access) -> Json<Cluster> {
     let status = app.cluster.status();
+    let mut warnings = [app.node.reachability_warnings(), status.latency_warnings()].concat();
+    if visible::all(&access.rights, ObjectKind::Reservation) {
+        warnings.extend(app.cluster.reservation_warnings());
+    }
     let nodes = status
         .nodes
         .iter()
@@ -76,12 +80,7 @@ async fn status(State(app): State<Shared>) -> Json<Cluster> {
         console_url: app
             .cluster
             .read(|state| Some(state.member(app.cluster.node_id())?.console_url())),
-        warnings: [
-            app.node.reachability_warnings(),
-            status.latency_warnings(),
-            app.cluster.reservation_warnings(),
-        ]
-        .concat(),
+        warnings,
     })
 }
 
@@ -215,7 +214,7 @@ async fn upgrade(
             .extend(prepare::told(&app.cluster.read(prepare::changed_rules)));
     }
     let impact = match upgrade.left.first().map(|name| app.cluster.find(name)) {
-        Some(Ok(next)) => nodes::impact(&app, next).await.warnings,
+        Some(Ok(next)) => nodes::impact(&app, &access, next).await.warnings,
         _ => Vec::new(),
     };
     Json(Upgrade {

@@ -222,7 +222,7 @@ answers! {
 
     /// A file that only one node has.
     pub struct LastCopy {
-        /// The path of the artifact, or the entries of the journal file.
+        /// The path of the artifact, or the entries of the journal file. `<hidden>` unless you may read all artifacts.
         pub name: String = "images/base.img",
         /// Its size in bytes.
         pub size: u64 = 1048576,
@@ -310,7 +310,7 @@ answers! {
         pub sync_ms?: Option<f64> = 1.2,
         /// The round trip to each live peer, in milliseconds, by the name of the peer.
         #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-        pub round_trips_ms: BTreeMap<String, f64>,
+        pub round_trips_ms: BTreeMap<String, f64> = json!({"n2": 0.4}),
     }
 
     /// What the cluster has stored about a node. Its events have these fields.

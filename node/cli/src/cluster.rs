@@ -42,7 +42,7 @@ pub enum ClusterCommand {
     Remove {
         /// Name or id of the node.
         node: String,
-        /// Wait for these copies, but not longer than this.
+        /// Wait at most this long until other nodes have copied the files that only this node has.
         #[arg(long, value_name = "TIME", default_value = "1h", value_parser = duration)]
         wait: Duration,
     },

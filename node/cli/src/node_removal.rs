@@ -27,15 +27,20 @@ pub async fn impact(context: &Context, node: &str) -> Result<Option<NodeImpact>,
 }
 
 pub async fn remove(context: &Context, node: &str, wait: Duration) -> Result<(), Error> {
-    let impact = wait_for_copies(context, node, wait).await?;
+    tell_impact(node, wait_for_copies(context, node, wait).await?)?;
+    context.client.send(Call::to(&DELETE_NODE, &[node])).await?;
+    remind_of_confirmation(context).await;
+    context.printer.done(&format!("node {node} is removed"))
+}
+
+/// Says what the site loses by the removal. The server itself refuses to lose the files of a live node.
+pub fn tell_impact(node: &str, impact: Option<NodeImpact>) -> Result<(), Error> {
     match impact {
         Some(impact) if !impact.live => confirm_loss(node, &impact.last_copies)?,
         Some(impact) if impact.last_copies.is_empty() => warn(&impact.warnings),
         _ => {}
     }
-    context.client.send(Call::to(&DELETE_NODE, &[node])).await?;
-    remind_of_confirmation(context).await;
-    context.printer.done(&format!("node {node} is removed"))
+    Ok(())
 }
 
 /// Waits while other nodes can still copy files from the node. If the time runs out, the server refuses the removal.
@@ -106,7 +111,7 @@ pub async fn remind_of_confirmation(context: &Context) {
     };
     for node in cluster.unconfirmed_nodes {
         eprintln!(
-            "muster: power node {node} off for good, and then run `muster cluster confirm-off {node}`"
+            "muster: power the removed node {node} off for good or delete its data, and then run `muster cluster confirm-off {node}`"
         );
     }
 }

@@ -94,6 +94,9 @@ fn look_at_data(dir: &Path, host: &mut Host) {
         Ok(false) => {}
         Err(error) => problem(error.to_string()),
     }
+    if let Some(why) = muster_raft::out_of_service(dir) {
+        problem(format!("the node is out of service: {why}"));
+    }
     host.sizes = sizes(dir);
     host.disk = statvfs(dir).ok().map(|found| {
         let block = found.fragment_size();

@@ -16,10 +16,11 @@ use rand::seq::SliceRandom as _;
 use crate::Error;
 use crate::host::Host;
 use crate::node::Node;
-use crate::peer::CHUNK_BYTES;
 use crate::wire::proto;
 
-/// A peer that sends nothing for as long as this is left for another. For a chunk, that allows for 420 kbit/s.
+/// The bytes in one message.
+const CHUNK_BYTES: usize = 128 << 10;
+/// A peer that sends nothing for as long as this is left for another. For a chunk, that allows for 105 kbit/s.
 const STALL: Duration = Duration::from_secs(10);
 
 /// Bytes of an artifact that is on this node, from `offset` on, and at most `length`.

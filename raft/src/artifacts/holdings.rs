@@ -186,6 +186,13 @@ impl Artifacts {
         held.is_some_and(|held| held.contains(sha256))
     }
 
+    /// Whether a live peer is known to hold an artifact.
+    pub fn is_on_live_peer(&self, sha256: &Sha256) -> bool {
+        let live = self.node.peers.live().borrow().clone();
+        live.into_iter()
+            .any(|peer| self.holds(NodeId(peer), sha256))
+    }
+
     /// Which node holds what, as far as this one knows.
     pub fn placement(&self) -> Placement {
         let members: Vec<(NodeId, String)> = self.node.memory.read(|state| {

@@ -1,7 +1,7 @@
 //! Pulling an artifact onto this node's disk. All who ask for it at the same time share one pull, and can
 //! read what has arrived already.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 use std::fs::File;
 use std::io::{self, ErrorKind};
 use std::sync::Arc;
@@ -165,7 +165,8 @@ impl Artifacts {
     }
 }
 
-/// Writes what peers give, each going on where the one before it failed.
+/// Writes what peers give, each going on where the one before it failed. A peer that has given something is asked again,
+/// because a full link breaks connections now and then.
 async fn pull(
     node: &Node,
     mut writer: ArtifactWriter,
@@ -177,12 +178,15 @@ async fn pull(
     let host = node.memory.host();
     let mut written = 0;
     let mut last = io::Error::new(ErrorKind::NotFound, "no live node has it");
-    for peer in sources(node, first) {
-        if written == size {
-            break;
-        }
+    let mut peers = VecDeque::from(sources(node, first));
+    while written < size
+        && let Some(peer) = peers.pop_front()
+    {
+        let written_before = written;
         let mut pieces = match read_from(node, peer, sha, written..size).await {
             Ok(pieces) => pieces,
+            // It would hide why a peer that has the file has failed.
+            Err(error) if error.kind() == ErrorKind::NotFound => continue,
             Err(error) => {
                 last = error;
                 continue;
@@ -202,6 +206,9 @@ async fn pull(
                 .blocking(None, move || writer.write(&bytes).map(|()| writer))
                 .await?;
             progress.send_replace(Progress::Written(written));
+        }
+        if written > written_before {
+            peers.push_back(peer);
         }
     }
     if written < size {

@@ -76,7 +76,7 @@ pub fn write(
             Ok(())
         })?;
         for note in notes.iter_mut().filter(|note| note.included) {
-            fetch_or_leave_out(store, note);
+            fetch_or_leave_out(node, store, note)?;
         }
         writer.section(backup::ARTIFACTS, &serde_json::to_vec_pretty(&notes)?)?;
         for file in &journal {
@@ -141,19 +141,32 @@ fn section(sha256: Sha256) -> String {
     format!("{}{sha256}", backup::BLOBS)
 }
 
-/// Fetches an artifact that this node lacks. A backup without it is better than none. Blocks.
-fn fetch_or_leave_out(store: &Arc<Artifacts>, note: &mut ArtifactNote) {
+/// Fetches an artifact that this node lacks. If no live node has it, a backup without it is better than none. Blocks.
+fn fetch_or_leave_out(
+    node: &Node,
+    store: &Arc<Artifacts>,
+    note: &mut ArtifactNote,
+) -> io::Result<()> {
     if store.blobs.size(&note.sha256) == Some(note.size) {
-        return;
+        return Ok(());
     }
-    let runtime = tokio::runtime::Handle::try_current().map_err(io::Error::other);
-    let fetched =
-        runtime.and_then(|runtime| runtime.block_on(store.hold(note.sha256, note.size, None)));
-    if let Err(error) = fetched {
-        tracing::warn!(path = note.path, %error, "a backup lacks an artifact that this node cannot fetch");
-        note.included = false;
-        note.unavailable = true;
+    let runtime = tokio::runtime::Handle::try_current().map_err(io::Error::other)?;
+    let Err(error) = runtime.block_on(store.hold(note.sha256, note.size, None)) else {
+        return Ok(());
+    };
+    if node.stop.is_cancelled() || store.is_on_live_peer(&note.sha256) {
+        return Err(io::Error::other(format!(
+            "cannot fetch the artifact `{}` from another node: {error}",
+            note.path
+        )));
     }
+    tracing::warn!(
+        path = note.path,
+        "a backup lacks an artifact, because no live node has it"
+    );
+    note.included = false;
+    note.unavailable = true;
+    Ok(())
 }
 
 /// A file of the journal, from the disk or from a peer. A backup without it is better than none. Blocks.

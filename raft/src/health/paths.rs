@@ -69,7 +69,7 @@ impl BrokenPath {
             PathProblem::LargePacketsLost => {
                 let reason = format!(
                     "small packets get from {from} to {to}, but large ones are lost; check that their NICs and the switch \
-                     ports between them have the same MTU"
+                     ports between them have the same MTU, and that the link is not overloaded"
                 );
                 Health::new(HealthState::LargePacketsLost, reason)
             }

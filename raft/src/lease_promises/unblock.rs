@@ -18,6 +18,9 @@ use crate::proposals::Proposals;
 /// Between two looks for blocked addresses.
 const LOOK: Duration = Duration::from_secs(1);
 
+/// How many addresses a warning names.
+const NAMED_MAX: usize = 20;
+
 impl LeasePromises {
     /// A revision that this node's state has even after a power cut. It is kept up only for `reservations_without_quorum`.
     pub fn synced_revision(&self) -> Revision {
@@ -112,8 +115,9 @@ impl LeasePromises {
     pub fn reservation_warnings(&self, state: &State) -> Vec<String> {
         let unconfirmed = state.unconfirmed_nodes().iter().map(|removed| {
             format!(
-                "the removed node `{0}` may still serve reservations; power it off for good, and run `muster cluster confirm-off {0}`",
-                removed.name
+                "the removed node `{0}` (id {1}) may still serve reservations; power it off for good or delete its data, \
+                 and run `muster cluster confirm-off {0}`",
+                removed.name, removed.id
             )
         });
         unconfirmed.chain(self.explain_blocked(state)).collect()
@@ -131,23 +135,26 @@ impl LeasePromises {
         let until = if state.is_paused() {
             "until after `muster cluster resume`".to_owned()
         } else if let Some(removed) = state.unconfirmed_nodes().first() {
-            format!("until you confirm that node `{}` is off", removed.name)
+            format!(
+                "until you confirm that the removed node `{}` is off",
+                removed.name
+            )
         } else if let Some(member) = state.members().find(|member| lacks_it(member.id)) {
             format!("until node `{}` is back or removed", member.name)
         } else {
             format!("for up to {} s", lease_with_margin(state).as_secs())
         };
-        let subject = match state.blocked_addresses().len() - 1 {
-            0 => format!(
-                "the reservation of {} has changed, so the address is",
-                last.address
-            ),
-            more => format!(
-                "the reservations of {} and {more} more have changed, so the addresses are",
-                last.address
-            ),
-        };
-        Some(format!("{subject} blocked for other clients {until}"))
+        let named = state
+            .blocked_addresses()
+            .take(NAMED_MAX)
+            .map(|blocked| blocked.address.to_string());
+        let mut addresses = named.collect::<Vec<_>>().join(", ");
+        if let more @ 1.. = state.blocked_addresses().len().saturating_sub(NAMED_MAX) {
+            addresses += &format!(" and {more} more");
+        }
+        Some(format!(
+            "addresses whose reservation has changed are blocked for other clients {until}: {addresses}"
+        ))
     }
 }
 

@@ -29,7 +29,7 @@ pub mod header {
 
 /// The largest message: an entry may hold a large bundle of objects.
 pub const MESSAGE_BYTES: usize = 64 << 20;
-/// Octets of a snapshot or artifact in one message.
+/// Octets of a snapshot in one message.
 pub const CHUNK_BYTES: usize = 512 << 10;
 /// For connecting by TCP and the TLS handshake together. They take two round trips, so it allows for 450 ms each.
 pub const CONNECT_TIMEOUT: Duration = Duration::from_millis(1000);

@@ -73,7 +73,7 @@ pub struct ArtifactNote {
     pub size: u64,
     /// Whether the backup includes its bytes.
     pub included: bool,
-    /// Whether its bytes were to be included, but the node had none and could not fetch them.
+    /// Whether its bytes were to be included, but no live node had them.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub unavailable: bool,
 }

@@ -197,6 +197,17 @@ pub(super) fn of_reservation(site: &Site<'_>, key: &str) -> Option<String> {
     })
 }
 
+/// That other clients have to wait for the address, because a node without a quorum may serve the old reservation.
+pub(super) fn of_blocked_address(site: &Site<'_>, key: &str) -> Option<String> {
+    let former = site.state.get::<Reservation>(key)?.mac?;
+    let is_kept = site
+        .after::<Reservation>(key)
+        .is_some_and(|new| new.mac == Some(former));
+    (site.state.may_be_served_without_quorum() && !is_kept).then(|| {
+        "the address stays blocked for other clients until all nodes have had this change for about two minutes".to_owned()
+    })
+}
+
 /// Whether a reservation is surely not for the client of a lease. One by UUID or by port may be for any client.
 fn is_for_another(reservation: &Reservation, machine: Option<&Machine>, lease: &Lease) -> bool {
     if lease

@@ -122,14 +122,10 @@ fn passphrase(headers: &HeaderMap) -> Result<String, Problem> {
 /// Refuses when this node does not have an artifact yet that a live node has. The client would wait in silence for
 /// the copy.
 fn check_artifacts(app: &App) -> Result<(), Problem> {
-    let peers = app.cluster.peers();
     let lacking = app.cluster.read(|state| {
         let mut artifacts = state.all::<Artifact>();
         let lacking = |sha256| {
-            app.cluster.blobs().size(sha256).is_none()
-                && peers
-                    .iter()
-                    .any(|peer| peer.live && !peer.own && app.cluster.holds(peer.id, sha256))
+            app.cluster.blobs().size(sha256).is_none() && app.cluster.is_on_live_peer(sha256)
         };
         artifacts
             .find(|artifact| lacking(&artifact.sha256))

@@ -3,13 +3,14 @@
 use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
+use muster_storage::model::ObjectKind;
 use muster_storage::{Command, NodeId};
 use muster_types::cluster::{self as api, LastCopy, Node, NodeImpact, RemovedNode};
 use muster_types::resource::Resource;
 use muster_types::{Code, Problem};
 
 use super::orders;
-use crate::access::Access;
+use crate::access::{Access, visible};
 use crate::cluster_error::OrProblem as _;
 use crate::query::Item;
 use crate::rest::handlers::Encoded;
@@ -86,23 +87,32 @@ async fn confirm_off(
     Ok(DONE)
 }
 
-async fn get_impact(State(app): State<Shared>, Key(key): Key) -> Result<Json<NodeImpact>, Problem> {
+async fn get_impact(
+    State(app): State<Shared>,
+    access: Access,
+    Key(key): Key,
+) -> Result<Json<NodeImpact>, Problem> {
     let node = app.cluster.find(&key).or_problem()?;
-    Ok(Json(impact(&app, node).await))
+    Ok(Json(impact(&app, &access, node).await))
 }
 
 /// What the site would lack without a node.
-pub(super) async fn impact(app: &App, node: NodeId) -> NodeImpact {
+pub(super) async fn impact(app: &App, access: &Access, node: NodeId) -> NodeImpact {
     let name = app
         .cluster
         .read(|state| Some(state.member(node)?.name.clone()));
     let name = name.unwrap_or_else(|| node.to_string());
-    let last = app.cluster.last_copies(node).await;
+    let mut last = app.cluster.last_copies(node).await;
+    if !visible::all(&access.rights, ObjectKind::Artifact) {
+        for file in &mut last.files {
+            file.name = "<hidden>".to_owned();
+        }
+    }
     let files = last.summary().map(|files| {
         format!("only node `{name}` has {files}; no other node can serve or copy that while `{name}` is down")
     });
     let networks = app.node.networks_served_only_by(node).into_iter().map(|network| {
-        format!("machines in {network} reach only node `{name}`, and cannot boot while it is down; run `muster doctor`")
+        format!("machines in {network} reach only node `{name}`, and cannot boot without it; run `muster doctor`")
     });
     let mut warnings = Vec::from_iter(files.into_iter().chain(networks));
     // Whoever runs a single node knows all that.

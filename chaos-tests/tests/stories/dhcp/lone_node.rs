@@ -91,10 +91,24 @@ fn with_the_setting_it_serves_reservations_until_the_others_are_back() -> Result
 #[ignore = "needs the lab"]
 fn a_changed_reservation_waits_for_a_node_that_is_down_or_removed() -> Result<()> {
     on_site(true, |cluster, port| {
+        let preview = cluster
+            .cli(&["reservations", "delete", &RESERVED.to_string(), "--dry-run"])?
+            .ok()?;
+        ensure!(
+            format!("{preview:?}").contains("stays blocked"),
+            "{preview:?}"
+        );
         cluster.node(2).kill()?;
         reserve(cluster, OTHER_MAC)?;
         wait_finding(cluster, "until node `n3` is back or removed")?;
-        ensure!(port.bind(&Client::new(mac(OTHER_MAC)?))?.address() != RESERVED);
+        let meanwhile = port.bind(&Client::new(mac(OTHER_MAC)?))?;
+        ensure!(meanwhile.address() != RESERVED && meanwhile.seconds() == Some(120));
+        ensure!(
+            cluster
+                .cli(&["leases", "why", OTHER_MAC])?
+                .stdout
+                .contains("still blocked")
+        );
 
         ensure!(cluster.cli(&["cluster", "confirm-off", "n3"])?.code == 3);
         let removed = cluster.cli(&["cluster", "remove", "n3"])?.ok()?;
@@ -102,7 +116,10 @@ fn a_changed_reservation_waits_for_a_node_that_is_down_or_removed() -> Result<()
             removed.stderr.contains("muster cluster confirm-off n3"),
             "{removed:?}"
         );
-        wait_finding(cluster, "until you confirm that node `n3` is off")?;
+        wait_finding(
+            cluster,
+            "until you confirm that the removed node `n3` is off",
+        )?;
         cluster.cli(&["cluster", "confirm-off", "n3"])?.ok()?;
         wait_finding(cluster, "blocked for other clients for up to 130 s")
     })

@@ -19,6 +19,7 @@ use super::diff;
 use super::impact::Said;
 use crate::confirm;
 use crate::files::{self, Contents, FileArgument};
+use crate::node_removal;
 use crate::requests::{
     forced, items, list_of, matching, pages, show, singular, tell, tell_of_trial, told_in,
 };
@@ -238,7 +239,15 @@ pub async fn delete(context: &Context, resource: &str, target: Target) -> Result
             if resource == ObjectKind::User.plural() {
                 done += &webhooks_of(context, key).await;
             }
-            target.write(context, resource, call.cast(), &done).await
+            let is_node = resource == "nodes";
+            if is_node {
+                node_removal::tell_impact(key, node_removal::impact(context, key).await?)?;
+            }
+            target.write(context, resource, call.cast(), &done).await?;
+            if is_node {
+                node_removal::remind_of_confirmation(context).await;
+            }
+            Ok(())
         }
         None => {
             let call = forced(Call::to(&BULK_DELETE, &[resource]), target.force);

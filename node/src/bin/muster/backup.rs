@@ -133,7 +133,7 @@ fn report_unavailable(notes: &[muster_raft::ArtifactNote]) -> Vec<&str> {
     for path in &paths {
         muster_cli::tell(
             format_args!(
-                "muster: warning: the backup lacks the artifact `{path}`, which its node could not fetch; run `muster doctor`"
+                "muster: warning: the backup lacks the artifact `{path}`, which no live node had; keep older backups, which may have it"
             ),
             "\n",
         );

@@ -6,6 +6,7 @@ use std::net::Ipv4Addr;
 use dhcproto::v4::MessageType;
 use muster_input::options;
 use muster_storage::model::{Lease, NodeId};
+use muster_storage::state::LEASE_WITHOUT_QUORUM_SECS;
 
 use super::{Action, Case};
 use crate::dhcp::reply::{Nak, Reply};
@@ -17,7 +18,15 @@ impl Case<'_> {
     }
 
     pub(super) fn offer(&self, address: Ipv4Addr, secs: u32) -> Reply {
-        self.reply(MessageType::Offer, address, Some(secs))
+        self.reply(MessageType::Offer, address, Some(self.shortened(secs)))
+    }
+
+    /// A client whose reserved address is still blocked shall ask again soon.
+    fn shortened(&self, secs: u32) -> u32 {
+        if self.state.has_blocked_reservation(self.client) {
+            return secs.min(LEASE_WITHOUT_QUORUM_SECS);
+        }
+        secs
     }
 
     pub(super) fn ack(&self, lease: &Lease, secs: u32) -> Reply {
@@ -31,7 +40,7 @@ impl Case<'_> {
     /// The ACK has the server identifier that the client named, because it accepts no other (RFC 2131 §4.4.1). If it
     /// named none, it gets that of the node that granted its lease, while that node is live.
     pub(super) fn ack_of(&self, address: Ipv4Addr, granted_by: NodeId, secs: u32) -> Reply {
-        let mut ack = self.reply(MessageType::Ack, address, Some(secs));
+        let mut ack = self.reply(MessageType::Ack, address, Some(self.shortened(secs)));
         let demanded = self.request.relay.as_ref().and_then(|it| it.server_id);
         // A DISCOVER selects no server, even if it has option 54.
         let named = self.named_of_ours();

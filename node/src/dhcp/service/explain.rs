@@ -14,6 +14,7 @@ use muster_storage::state::{Grant, State};
 use serde_json::{Map, Value, json};
 use tokio::sync::broadcast::error::RecvError;
 
+use super::Reason;
 use super::packet_view::{ClusterView, PacketView};
 use super::triage::Stage;
 use super::{Asked, Exchange, Service};
@@ -183,7 +184,13 @@ impl Service {
                 add("outcome", label(reply.kind).into());
                 add("address", reply.yiaddr.to_string().into());
                 add("lease_secs", reply.lease_secs.into());
-                let why = offer.as_ref().map(|offer| explain(offer.rule));
+                let why = offer.as_ref().map(|offer| {
+                    if state.has_blocked_reservation(&request.client) {
+                        Reason::ReservationBlocked.explain()
+                    } else {
+                        explain(offer.rule)
+                    }
+                });
                 add("rule", offer.map(|offer| rule(offer.rule)).into());
                 add("why", why.into());
             }

@@ -66,7 +66,7 @@ fn incomplete(missing: &[String]) -> Option<Finding> {
             "the last scheduled backup lacks {} of the artifacts, such as `{first}`",
             missing.len()
         ),
-        "the node could not fetch them; it keeps its oldest backups too, which may have them",
-        "upload or delete the artifacts that no node has, and check that this node has room for all",
+        "no live node had them; this node keeps its oldest backups too, which may have them",
+        "bring back a node that has them, or upload or delete these artifacts",
     ))
 }

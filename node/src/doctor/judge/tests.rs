@@ -211,6 +211,10 @@ fn each_fact_leads_to_its_finding() {
         ),
         (
             |cluster, _| cluster.incomplete = vec![incomplete(&["a"])],
+            &[(Warning, "artifacts", None, "not on c")],
+        ),
+        (
+            |cluster, _| cluster.incomplete = vec![incomplete(&["a", "b"])],
             &[(Note, "artifacts", None, "not on c")],
         ),
         (

@@ -24,7 +24,7 @@ pub const VALUE_BYTES: usize = 300;
 /// Connections of clients that share them: gRPC multiplexes.
 pub const CHANNELS: usize = 8;
 
-/// Election time-outs of etcd in milliseconds, when leaders are killed: the one that Muster has, and the
+/// Election time-outs of etcd in milliseconds, when leaders are killed: one that ends where that of Muster begins, and the
 /// least that etcd takes, which is five heartbeats.
 const ETCD_ELECTIONS: [u16; 2] = [400, 300];
 

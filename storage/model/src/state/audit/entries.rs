@@ -159,8 +159,8 @@ impl State {
                 ..context.act("created", "join_token", "")
             },
             Command::ConfirmNodeOff { node } => Act {
-                detail: "the removed node is powered off".to_owned(),
-                ..context.act("confirmed", "node", &node.to_string())
+                detail: format!("confirm that the removed node {node} is off"),
+                ..context.act("ordered", "cluster", "")
             },
             Command::RevokeJoinTokens => context.act("revoked", "join_token", ""),
             Command::Power(it) if **it == PowerCommand::Resume => {

@@ -100,6 +100,7 @@ impl State {
         if refounding.member.max_schema >= SUSPENDS_INSTALLS {
             self.suspend_installs();
         }
+        self.forget_unconfirmed_nodes();
         self.pause(context);
         Ok(Effect::Member(id))
     }

@@ -88,9 +88,11 @@ impl State {
 
     /// Whether an address is reserved for the client, but still blocked.
     pub fn has_blocked_reservation(&self, client: &DhcpClient) -> bool {
-        self.subnets_of_link(&client.link)
-            .flat_map(|subnet| self.reserved_for(client, subnet))
-            .any(|address| self.is_blocked_for(client, address))
+        !self.blocked_addresses.is_empty()
+            && self
+                .subnets_of_link(&client.link)
+                .flat_map(|subnet| self.reserved_for(client, subnet))
+                .any(|address| self.is_blocked_for(client, address))
     }
 
     /// Whether the address is blocked, and the client is neither its former one nor another NIC of that.
@@ -108,7 +110,7 @@ impl State {
     }
 
     /// Whether the setting is on, or some node may still believe that it is.
-    fn may_be_served_without_quorum(&self) -> bool {
+    pub fn may_be_served_without_quorum(&self) -> bool {
         self.settings().reservations_without_quorum || self.meta.without_quorum_ended.is_some()
     }
 
@@ -203,6 +205,13 @@ impl State {
         }
         self.change_meta(|meta| meta.unconfirmed_nodes.retain(|removed| removed.id != node));
         Ok(Effect::Done)
+    }
+
+    /// After a restore, resuming the cluster is the confirmation for all old nodes.
+    pub(in crate::state) fn forget_unconfirmed_nodes(&mut self) {
+        if !self.unconfirmed_nodes().is_empty() {
+            self.change_meta(|meta| meta.unconfirmed_nodes.clear());
+        }
     }
 
     fn change_meta(&mut self, change: impl FnOnce(&mut Meta)) {
