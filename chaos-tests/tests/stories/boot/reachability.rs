@@ -30,7 +30,7 @@ fn wait_warnings(cluster: &Cluster, count: usize) -> Result<()> {
 /// The node from which the boot script of `server` loads the kernel last.
 fn last_resort(client: &Host, server: &str) -> Result<String> {
     let script = curl(client, &[&format!("{server}/boot.ipxe?mac={MAC}")])?;
-    let last = script.lines().rfind(|line| line.contains(content::KERNEL));
+    let last = script.lines().rfind(|line| line.starts_with("kernel "));
     let url = last.and_then(|line| line.split_once("http://")?.1.split_once(':'));
     Ok(url.with_context(|| script.clone())?.0.to_owned())
 }
@@ -49,8 +49,10 @@ fn a_node_behind_a_firewall_loses_the_virtual_ip_and_comes_last() -> Result<()> 
             &format!("node `{}` answers neither TFTP nor HTTP", blocked.name()),
         )?;
         wait_warnings(&cluster, 1)?;
+        wait_until("the virtual IP to move", TIMEOUT, || {
+            Ok((service_address::holder(&cluster)? != holder).then_some(()))
+        })?;
         clients.wait_served()?;
-        ensure!(service_address::holder(&cluster)? != holder);
         ensure!(blocked.get("/readyz")?.0 == 200 && blocked.metric("muster_healthy")? == 1.0);
         ensure!(blocked.metric("muster_unreachable_addresses")? == 1.0);
         for node in cluster.nodes() {
