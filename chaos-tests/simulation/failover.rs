@@ -9,6 +9,7 @@ use tokio::time::sleep;
 use crate::chance::Chance;
 use crate::liveness::write_through;
 use crate::mutant::Mutant;
+use crate::net::Weather;
 use crate::oracle::Oracle;
 use crate::run::{form_cluster, on_virtual_time};
 use crate::site::Site;
@@ -152,4 +153,32 @@ fn a_slow_site_does_not_fail_over_if_late_answers_are_dropped() {
         Some(Mutant::DropLateAnswers),
     );
     assert_eq!(outage, Err("writes do not resume".to_owned()));
+}
+
+/// Whether the leader stays if it loses large packets for a while, and small ones begin to wait in a queue.
+fn leader_stays(queue_millis: u64, loss: Duration) -> bool {
+    on_virtual_time(1, async move || {
+        let world = World::new(
+            Arc::new(Chance::new(1)),
+            Oracle::new(false),
+            None,
+            Site::default(),
+        );
+        form_cluster(&world, 3, Vec::new()).await.unwrap();
+        let leader = stable_leader(&world).await.unwrap();
+        world.net.set_weather(Weather {
+            delay: queue_millis..queue_millis + 2,
+            ..Weather::fair()
+        });
+        world.net.narrow(leader);
+        sleep(loss).await;
+        world.leader() == Some(leader)
+    })
+}
+
+#[test]
+fn a_link_that_has_just_become_full_is_not_taken_for_broken() {
+    assert!(leader_stays(50, Duration::from_secs(5)));
+    assert!(!leader_stays(0, Duration::from_secs(5)));
+    assert!(!leader_stays(50, Duration::from_secs(20)));
 }

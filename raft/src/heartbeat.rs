@@ -120,6 +120,7 @@ impl Heartbeats {
             address: node.options.peer_address().to_string(),
             replication: Some(self.sources.health.report(&view)),
             synced_revision: self.sources.promises.synced_revision().0,
+            echo: Some(node.peers.echo()),
             measurements: Some(node.measurements_of(node.id.0).into()),
         };
         proto::Beat {

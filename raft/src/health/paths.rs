@@ -157,6 +157,13 @@ impl Paths {
                     Err(found) => problem = found.filter(|_| self.node.peers.is_live(peer)),
                 }
             }
+            // A link that has just become full loses probes, but is not broken. Once a few failures have been noted as
+            // measurements, the deadlines allow for its round trip, and the next failure counts.
+            let is_new = problem.is_some() && !has_failed;
+            if is_new && let Some(round_trip) = self.node.peers.sudden_round_trip(peer) {
+                self.node.peers.note_round_trip(peer, round_trip);
+                continue;
+            }
             has_failed = problem.is_some();
             match problem {
                 Some(problem) => self.problems.lock().insert(peer, problem),

@@ -2,6 +2,7 @@
 //! which peers are live, and the tasks that end with the node.
 
 mod candidacy;
+mod echo;
 mod health;
 mod measurements;
 mod peer_status;

@@ -9,6 +9,7 @@ use tokio::sync::{Notify, watch};
 use tokio::time::Instant;
 use uuid::Uuid;
 
+use super::echo::Echoes;
 use super::measurements::Measurements;
 use super::{Health, HealthState};
 use crate::latency::{Latency, RecentDurations};
@@ -16,6 +17,9 @@ use crate::wire::proto;
 
 /// A peer that has been silent for as long as this is dead. A slow link adds the time of a retransmission.
 const SILENCE: Duration = Duration::from_millis(700);
+
+/// Round trips vary by so much on a link that is not full.
+const JITTER: Duration = Duration::from_millis(20);
 
 /// Another cluster that has not called for so long is no longer reported.
 const FOREIGN_CALLER_KEPT: Duration = Duration::from_secs(60);
@@ -94,6 +98,7 @@ impl Contact {
 pub struct PeerStatus {
     contacts: Mutex<BTreeMap<u64, Contact>>,
     round_trips: Mutex<BTreeMap<u64, RecentDurations>>,
+    echoes: Echoes,
     live: watch::Sender<Vec<u64>>,
     /// The live peers that are neither about to stop nor left behind.
     serving: watch::Sender<Vec<u64>>,
@@ -107,10 +112,11 @@ pub struct PeerStatus {
 
 impl PeerStatus {
     /// Nothing heard yet.
-    pub fn new() -> Self {
+    pub fn new(own_id: u64) -> Self {
         Self {
             contacts: Mutex::default(),
             round_trips: Mutex::default(),
+            echoes: Echoes::new(own_id),
             live: watch::Sender::default(),
             serving: watch::Sender::default(),
             ends: Notify::new(),
@@ -125,6 +131,9 @@ impl PeerStatus {
 
     /// A peer said how it is.
     pub fn heard(&self, peer: u64, status: proto::Status) {
+        if let Some(echo) = &status.echo {
+            self.echoes.heard(peer, echo);
+        }
         let ended = status.ended != 0;
         let contact = Contact {
             at: Instant::now(),
@@ -164,6 +173,7 @@ impl PeerStatus {
     pub fn forget(&self, peer: u64) {
         self.lock().remove(&peer);
         self.round_trips.lock().remove(&peer);
+        self.echoes.forget(peer);
         self.refresh();
     }
 
@@ -178,6 +188,19 @@ impl PeerStatus {
 
     fn round_trip(&self, peer: u64) -> Option<Duration> {
         self.round_trips.lock().get(&peer)?.typical()
+    }
+
+    /// What the peers need to measure the round trip of status messages.
+    pub fn echo(&self) -> proto::Echo {
+        self.echoes.report()
+    }
+
+    /// The round trip of status messages to a peer, if it is much longer than the one that deadlines allow for.
+    pub fn sudden_round_trip(&self, peer: u64) -> Option<Duration> {
+        let expected = self.round_trip(peer).unwrap_or_default() * 2 + JITTER;
+        self.echoes
+            .round_trip(peer)
+            .filter(|latest| *latest > expected)
     }
 
     /// The round trips to the live peers.

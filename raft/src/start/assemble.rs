@@ -149,7 +149,7 @@ pub async fn assemble(
         memory,
         disk,
         links,
-        peers: PeerStatus::new(),
+        peers: PeerStatus::new(identity.node_id),
         latency: Mutex::default(),
         minority: Minority::default(),
         health: watch::Sender::new(Health::new(
