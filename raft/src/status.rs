@@ -196,10 +196,8 @@ pub fn of(node: &Node, monitor: &HealthMonitor, transfers: &Transfers) -> Status
             true => Role::Voter,
             false => Role::Learner,
         };
-        let (sync, round_trips) = (
-            node.measurements_of(member.id.0).sync,
-            round_trips_of(node, member.id),
-        );
+        let measured = node.measurements_of(member.id.0);
+        let (sync, round_trips) = (measured.sync, by_name(node, measured.round_trips));
         if member.id == node.id {
             // The record of this node may still say what held before it was started.
             return NodeStatus {
@@ -252,8 +250,7 @@ pub fn of(node: &Node, monitor: &HealthMonitor, transfers: &Transfers) -> Status
     }
 }
 
-fn round_trips_of(node: &Node, member: NodeId) -> BTreeMap<String, Duration> {
-    let round_trips = node.measurements_of(member.0).round_trips;
+fn by_name(node: &Node, round_trips: BTreeMap<u64, Duration>) -> BTreeMap<String, Duration> {
     node.memory.roster(|roster| {
         let named =
             |(peer, round_trip)| Some((roster.member(NodeId(peer))?.name.clone(), round_trip));

@@ -4,10 +4,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use muster_storage::NodeId;
-use muster_storage::model::Sha256;
 
 use super::Cluster;
-use crate::artifacts::LastCopies;
 use crate::latency::Latency;
 use crate::membership;
 use crate::node::{ForeignCaller, Health};
@@ -45,16 +43,6 @@ impl Cluster {
     /// The addresses of nodes at which machines get no answer, which the services of this node keep up to date.
     pub fn unreachable_addresses(&self) -> &UnreachableAddresses {
         &self.parts.unreachable
-    }
-
-    /// Whether a live peer is known to hold the bytes of an artifact.
-    pub fn is_on_live_peer(&self, sha256: &Sha256) -> bool {
-        self.parts.artifacts.is_on_live_peer(sha256)
-    }
-
-    /// The artifacts and journal files that no live node would have without this member.
-    pub async fn last_copies(&self, member: NodeId) -> LastCopies {
-        self.parts.artifacts.last_copies(member).await
     }
 
     /// Whether a node with a certificate from another CA answers at the address of this member.
