@@ -1,9 +1,7 @@
 //! Who sends a request, and what it may do. This is the shell around [`Rights::may`], which decides.
 //!
 //! Rights are asked for three times. The declaration of an endpoint says what somebody needs to send it at all. Every
-//! write is checked as a command, before it is proposed. And whatever an answer shows goes through [`visible`].
-
-pub mod visible;
+//! write is checked as a command, before it is proposed. And whatever an answer shows goes through [`muster_site::visible`].
 
 use std::ops::Deref;
 use std::sync::Arc;

@@ -10,18 +10,17 @@ use std::net::IpAddr;
 use std::time::Duration;
 
 use axum::http::Method;
-use muster_raft::Cluster;
+use muster_site::commit::{WRITE_WAIT, commit, proposal};
 use muster_storage::journal::{Act, Ending, Origin, Proof};
-use muster_storage::{Actor, Command, Outcome, Proposal, Remember, State};
+use muster_storage::{Actor, Command, Proposal, State};
 use muster_types::{Code, Problem};
 use parking_lot::Mutex;
 use serde_json::json;
-use tokio::time::{Instant, timeout};
+use tokio::time::Instant;
 use uuid::Uuid;
 
 use crate::App;
 use crate::access::Sender;
-use crate::cluster_error::OrProblem as _;
 use tallies::{Budget, Tallies};
 
 /// The actor of a request that names no user. No user can have this name.
@@ -29,9 +28,6 @@ pub const ANONYMOUS: &str = "(unknown)";
 
 /// How often gathered acts are written, if any are due.
 const LOOK: Duration = Duration::from_secs(1);
-
-/// How long a write may take: a little longer than two elections.
-pub(crate) const WRITE_WAIT: Duration = Duration::from_secs(10);
 
 /// How long root waits for the record. It may have come to repair the cluster.
 const ROOT_WAIT: Duration = Duration::from_secs(3);
@@ -189,39 +185,5 @@ async fn write_due(app: &App) {
                 return tracing::debug!(error = %problem, "cannot write to the audit log yet");
             }
         }
-    }
-}
-
-/// Writes a command in the name of this node. Returns when this node has applied it.
-pub async fn propose(cluster: &Cluster, command: Command) -> Result<Outcome, Problem> {
-    commit(cluster, proposal(cluster, command), WRITE_WAIT).await
-}
-
-fn proposal(cluster: &Cluster, command: Command) -> Proposal {
-    let since = cluster.read(State::revision);
-    Proposal {
-        remember: Some(Remember::Retry { since }),
-        ..cluster.own_proposal(command)
-    }
-}
-
-/// Proposes, and waits until this node has applied the proposal. A rejection is an error.
-pub(crate) async fn commit(
-    cluster: &Cluster,
-    proposal: Proposal,
-    wait: Duration,
-) -> Result<Outcome, Problem> {
-    let applied = async {
-        let outcome = cluster.propose(proposal).await?;
-        cluster.applied(outcome.revision).await;
-        Ok(outcome)
-    };
-    let outcome = timeout(wait, applied)
-        .await
-        .unwrap_or(Err(muster_raft::Error::Timeout))
-        .or_problem()?;
-    match &outcome.result {
-        Ok(_) => Ok(outcome),
-        Err(rejection) => Err(rejection.clone().into()),
     }
 }

@@ -1,5 +1,4 @@
-//! How people and programs talk to the cluster: the REST API, its client, and the templates that
-//! machines are given.
+//! The HTTPS API. Its checks and views are in `muster-site`.
 //!
 //! Any node takes any request: what is written is proposed to the cluster and answered when this
 //! node has applied it. Start reading at [`rest::router`]; [`server`] puts it on the wire.
@@ -7,27 +6,16 @@
 pub mod access;
 pub mod audit;
 pub mod auth;
-pub mod certificates;
-mod cluster_error;
-pub mod consoles;
-pub mod controllers;
-pub mod delivery;
-pub mod dhcp_notes;
-pub mod journal;
-pub mod liveness;
-pub mod node;
 pub mod oidc;
-pub mod param_schemas;
-pub mod prepare;
-pub mod query;
 pub mod rest;
 pub mod server;
-mod user_data;
-pub mod view;
 
 use std::sync::Arc;
 
+use muster_bmc_service::consoles::Consoles;
+use muster_bmc_service::readings::BmcReader;
 use muster_raft::Cluster;
+use muster_site::{cluster_error, node};
 use muster_storage::{Command, State};
 use muster_types::{Code, Problem};
 use tokio::sync::Semaphore;
@@ -43,10 +31,10 @@ pub struct App {
     pub(crate) gathered: audit::Gathered,
     /// What this node remembers of providers.
     pub(crate) oidc: oidc::Memory,
-    /// The readings of controllers that this node is taking.
-    pub controllers: controllers::Controllers,
+    /// The readings of BMCs that this node is taking.
+    pub bmc_reader: Arc<BmcReader>,
     /// The serial consoles of machines.
-    pub consoles: Arc<consoles::Consoles>,
+    pub consoles: Arc<Consoles>,
     /// The services beside the API.
     pub(crate) node: Box<dyn node::Node>,
     /// Cancelled when the server stops: ends streams that would never end by themselves.
@@ -65,12 +53,12 @@ impl App {
     /// the node stops.
     pub fn new(cluster: Cluster, node: impl node::Node, stopping: CancellationToken) -> Shared {
         Arc::new(Self {
-            consoles: consoles::Consoles::new(cluster.clone()),
+            consoles: Consoles::new(cluster.clone()),
             cluster,
             auth: auth::Memory::default(),
             gathered: audit::Gathered::default(),
             oidc: oidc::Memory::default(),
-            controllers: controllers::Controllers::default(),
+            bmc_reader: Arc::default(),
             node: Box::new(node),
             stopping,
             backups: Arc::new(Semaphore::new(rest::BACKUPS_MAX)),
@@ -82,8 +70,8 @@ impl App {
     pub async fn work(self: Shared) {
         let endless = async {
             tokio::join!(
-                journal::keep(&self.cluster),
-                delivery::run(&self.cluster),
+                muster_journal::keep(&self.cluster),
+                muster_journal::webhooks::run(&self.cluster),
                 audit::run(&self),
                 auth::run(&self),
                 oidc::run(&self),

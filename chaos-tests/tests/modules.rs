@@ -11,6 +11,8 @@ use syn::{Attribute, Item, ItemMod, ItemUse, UseTree};
 const ROOTS: &[&str] = &[
     "storage/src",
     "raft/src",
+    "api/site/src",
+    "api/bmc/service/src",
     "api/src",
     "api/src/rest",
     "api/types/src",

@@ -16,7 +16,6 @@ mod gossip;
 pub mod minority;
 pub mod notify;
 pub mod peers;
-pub mod power;
 pub mod ra;
 pub mod reachability;
 pub mod recent_log;

@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use futures::future::BoxFuture;
-use muster_api::node::Question;
 use muster_raft::{Answerer, Cluster, Error};
+use muster_site::node::Question;
 use muster_storage::model::NodeId;
 use serde_json::Value;
 

@@ -237,7 +237,7 @@ pub fn read(
     cluster.read(|state| of_budgets(&mut text, state));
     of_journal(&mut text, cluster);
     let now = cluster.now();
-    let covered = cluster.read(|state| muster_api::certificates::coverage(state, now));
+    let covered = cluster.read(|state| muster_site::certificates::coverage(state, now));
     let ends = covered
         .iter()
         .map(|it| ([("name", it.name.as_str())], it.until.0 / 1000));
@@ -342,7 +342,7 @@ fn of_hardware(text: &mut String, state: &State) {
 
 fn of_pools(text: &mut String, state: &State) {
     let pools = state.all::<MachinePool>().take(SERIES_MAX);
-    let usages = Vec::from_iter(pools.map(|it| muster_api::view::pool_usage(state, &it.name)));
+    let usages = Vec::from_iter(pools.map(|it| muster_site::view::pool_usage(state, &it.name)));
     let series = usages.iter().flat_map(|usage| {
         let counts = [
             ("free", usage.free),

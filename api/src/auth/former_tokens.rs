@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
+use muster_journal::Reader;
 use muster_raft::Cluster;
 use muster_storage::journal::Stream;
 use muster_storage::model::{Sha256, Token};
@@ -10,7 +11,6 @@ use muster_types::Problem;
 use tokio::sync::Mutex;
 
 use crate::App;
-use crate::journal::Reader;
 
 /// How many tokens a node knows the user of: the newest in the record.
 const KNOWN_MAX: usize = 50_000;

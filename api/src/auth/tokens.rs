@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use muster_site::commit;
 use muster_storage::access::Rights;
 use muster_storage::journal::{Origin, Proof};
 use muster_storage::model::{Sha256, Token};
@@ -10,8 +11,8 @@ use muster_storage::{Actor, Command, State, Timestamp};
 use muster_types::{Code, Problem};
 use parking_lot::Mutex;
 
+use crate::App;
 use crate::access::{Credential, Sender};
-use crate::{App, audit};
 
 /// How old the stored last use of a token may be. So reading causes next to no writes.
 const STORED_AGE_SECS: u64 = 3600;
@@ -97,7 +98,7 @@ pub async fn run(app: &App) {
         let due = app.cluster.read(|state| app.auth.uses.due(state, now));
         if !due.is_empty()
             && app.cluster.has_quorum()
-            && let Err(problem) = audit::propose(&app.cluster, Command::TokensUsed(due)).await
+            && let Err(problem) = commit::propose(&app.cluster, Command::TokensUsed(due)).await
         {
             tracing::debug!(error = %problem, "the last uses of tokens are not stored yet");
         }

@@ -8,13 +8,14 @@ use std::time::Duration;
 use futures::future::join_all;
 use muster_client::oidc::remote::Remote;
 use muster_raft::Cluster;
+use muster_site::commit;
 use muster_storage::Command;
 use muster_storage::model::{Provider, ProviderKeys};
 use tokio::sync::Mutex;
 use tokio::time::Instant;
 
 use super::signature;
-use crate::{App, audit};
+use crate::App;
 
 /// How often a node fetches keys by itself. Tokens with unknown keys cause at most one more fetch in this time.
 const PERIOD: Duration = Duration::from_secs(60);
@@ -134,6 +135,6 @@ async fn fetch(cluster: &Cluster, provider: &Provider) -> Result<(), String> {
         keys,
         fetched_at: cluster.now(),
     };
-    let written = audit::propose(cluster, Command::SetProviderKeys(keys)).await;
+    let written = commit::propose(cluster, Command::SetProviderKeys(keys)).await;
     written.map(drop).map_err(|problem| problem.detail)
 }

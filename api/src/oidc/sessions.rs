@@ -6,6 +6,8 @@ use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use muster_client::oidc::claims::{Claims, Purpose, quoted};
 use muster_client::oidc::remote::Remote;
+use muster_site::cluster_error::OrProblem as _;
+use muster_site::commit;
 use muster_storage::journal::{Act, Ending, Origin, Proof};
 use muster_storage::model::{Identity, Provider, Session, Sha256, Token, User};
 use muster_storage::{Actor, Command, Proposal, Remember, RequestId, State};
@@ -14,7 +16,6 @@ use muster_types::{Code, Problem, random};
 use ring::digest::{SHA256, SHA384, SHA512};
 
 use super::{keys, signature};
-use crate::cluster_error::OrProblem as _;
 use crate::{App, audit};
 
 /// How long each request for the groups of a person may take.
@@ -94,7 +95,7 @@ impl Verified {
             remember: Some(Remember::Key { asked }),
             command,
         };
-        match audit::commit(&app.cluster, proposal, audit::WRITE_WAIT).await {
+        match commit::commit(&app.cluster, proposal, commit::WRITE_WAIT).await {
             Err(problem) if problem.code == Code::KeyReused => Ok(false),
             done => done.map(|_| true),
         }

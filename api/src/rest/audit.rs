@@ -5,7 +5,10 @@ use std::net::Ipv4Addr;
 
 use axum::Json;
 use axum::extract::State;
+use muster_journal::webhooks::event_kinds;
+use muster_journal::{self as journal, Filter, Place, RECORD, Search};
 use muster_raft::Purpose;
+use muster_site::cluster_error::OrProblem as _;
 use muster_storage::access::{Scope, Target, Verb};
 use muster_storage::journal::{Act, Stream};
 use muster_storage::model::ObjectKind;
@@ -19,9 +22,6 @@ use serde_json::json;
 use super::objects::search::PAGE_OCTETS;
 use super::request::extract::Params;
 use crate::access::Access;
-use crate::cluster_error::OrProblem as _;
-use crate::delivery::event_kinds;
-use crate::journal::{self, Filter, Place, RECORD, Search};
 use crate::rest::handlers::Handlers;
 use crate::{App, Shared, audit, auth};
 

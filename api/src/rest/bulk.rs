@@ -11,6 +11,8 @@ use axum::Json;
 use axum::extract::State;
 use axum::http::Method;
 use futures::future::join_all;
+use muster_site::prepare;
+use muster_site::query::{self, Condition, Item, Order, Reader, Scan};
 use muster_types::bulk::{self as api, Bulk, BulkItem, BulkResult, Outcome, Selector};
 use muster_types::limits::PIECE_MAX;
 use muster_types::query::Force;
@@ -21,10 +23,9 @@ use muster_types::{Code, Problem};
 use super::lookup;
 use super::request::body::Document;
 use super::write::{AuthenticatedCaller, Caller, write};
-use crate::query::{self, Condition, Item, Order, Reader, Scan};
 use crate::rest::handlers::Handlers;
 use crate::rest::request::extract::{Forced, ResourcePath};
-use crate::{App, Shared, audit, prepare};
+use crate::{App, Shared, audit};
 use action::{Action, Change, Plan};
 
 /// After this time a call begins no further write, so that its answer comes before the client gives up.

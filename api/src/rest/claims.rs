@@ -9,6 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
+use muster_site::{view, visible};
 use muster_storage::access::Rights;
 use muster_storage::command::ClaimCommand;
 use muster_storage::model::Pooled;
@@ -25,8 +26,8 @@ use super::request::body::Document;
 use super::request::extract::Params;
 use super::write::{AuthenticatedCaller, Caller, write};
 use super::{DONE, lookup};
-use crate::access::{Access, visible};
-use crate::{App, Shared, view};
+use crate::access::Access;
+use crate::{App, Shared};
 
 /// How many machines a request can name: all of a large site.
 const NAMED_MAX: usize = 10_000;

@@ -13,6 +13,8 @@ use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
+use muster_site::cluster_error::OrProblem as _;
+use muster_site::{prepare, view, visible};
 use muster_storage::model::ObjectKind;
 use muster_storage::{Command, NodeId};
 use muster_types::cluster::{
@@ -25,11 +27,10 @@ use super::DONE;
 use super::request::body::Document;
 use super::request::extract::{Params, location};
 use super::write::{AuthenticatedCaller, write};
-use crate::access::{Access, visible};
-use crate::cluster_error::OrProblem as _;
+use crate::access::Access;
 use crate::rest::handlers::Encoded;
 use crate::rest::handlers::Handlers;
-use crate::{App, Shared, audit, prepare, view};
+use crate::{App, Shared, audit};
 
 pub fn bind(handlers: &mut Handlers) {
     handlers.on(&api::GET_CLUSTER, status);

@@ -14,6 +14,7 @@ use axum::http::{HeaderMap, HeaderName, header};
 use axum::response::sse::{Event, KeepAlive, Sse};
 use futures::stream::{self, Stream, StreamExt as _};
 use muster_raft::Follow;
+use muster_site::visible;
 use muster_storage::access::Rights;
 use muster_storage::model::ObjectKind;
 use muster_storage::{Change, Revision};
@@ -27,7 +28,7 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use super::objects::search::PAGE_OCTETS;
 use super::request::extract::{Params, text};
-use crate::access::{Access, visible};
+use crate::access::Access;
 use crate::rest::handlers::Encoded;
 use crate::rest::handlers::Handlers;
 use crate::{App, Shared};

@@ -8,6 +8,7 @@ mod versions;
 
 use axum::Json;
 use axum::extract::State;
+use muster_site::{view, visible};
 use muster_storage::access::{Rights, Scope, Target, Verb};
 use muster_storage::model::Object;
 use muster_types::Problem;
@@ -18,10 +19,10 @@ use muster_types::values::{Fields, json_len};
 
 use super::objects::search::PAGE_OCTETS;
 use super::request::extract::{Key, Params};
-use crate::access::{Access, visible};
+use crate::Shared;
+use crate::access::Access;
 use crate::rest::handlers::Handlers;
 use crate::rest::request::extract::Kind;
-use crate::{Shared, view};
 use versions::{Version, Versions};
 
 pub fn bind(handlers: &mut Handlers) {

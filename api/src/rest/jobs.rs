@@ -13,6 +13,7 @@ use std::sync::Arc;
 use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
+use muster_site::view;
 use muster_storage::access::Rights;
 use muster_storage::command::{JobCommand, Steering};
 use muster_storage::model::{self, JobStatus, Run, RunPhase};
@@ -26,8 +27,8 @@ use super::request::body::Document;
 use super::request::extract::{Key, Params};
 use super::write::{AuthenticatedCaller, write};
 use super::{DONE, lookup};
+use crate::Shared;
 use crate::access::Access;
-use crate::{Shared, view};
 
 pub fn bind(handlers: &mut Handlers) {
     handlers.on(&api::LIST_JOBS, list);

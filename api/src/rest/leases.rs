@@ -9,6 +9,7 @@ use std::net::Ipv4Addr;
 
 use axum::extract::State;
 use axum::http::{StatusCode, header};
+use muster_site::visible;
 use muster_storage::Command;
 use muster_storage::access::Rights;
 use muster_types::Problem;
@@ -19,7 +20,7 @@ use super::request::extract::Key;
 use super::write::conditions::{Conditions, etag};
 use super::write::{AuthenticatedCaller, write};
 use super::{DONE, lookup};
-use crate::access::{Access, visible};
+use crate::access::Access;
 use crate::rest::handlers::Encoded;
 use crate::rest::handlers::Handlers;
 use crate::{App, Shared};

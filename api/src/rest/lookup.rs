@@ -4,6 +4,8 @@
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use std::sync::Arc;
 
+use muster_site::query::Item;
+use muster_site::{view, visible};
 use muster_storage::State;
 use muster_storage::access::{Rights, Scope, Target, Verb};
 use muster_storage::model::{
@@ -13,9 +15,7 @@ use muster_types::nearest::{advice, nearest, one_slip_from};
 use muster_types::resource::Resource;
 use muster_types::{Code, Problem};
 
-use crate::access::visible;
-use crate::query::Item;
-use crate::{App, view};
+use crate::App;
 
 /// How many objects are searched for a similar name. The search blocks all writes. So if there are more, only
 /// names with a single slip are looked up.

@@ -176,7 +176,7 @@ const DONE: StatusCode = StatusCode::NO_CONTENT;
 /// Describes the metrics of the API.
 pub fn describe_metrics() {
     layers::describe_metrics();
-    crate::consoles::describe_metrics();
-    crate::delivery::describe_metrics();
-    crate::journal::describe_metrics();
+    muster_bmc_service::consoles::describe_metrics();
+    muster_journal::webhooks::describe_metrics();
+    muster_journal::describe_metrics();
 }

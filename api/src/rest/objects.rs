@@ -6,6 +6,9 @@ pub mod search;
 use axum::extract::State;
 use axum::http::{StatusCode, header};
 use muster_input::Draft;
+use muster_site::prepare::{Warning, warnings_for};
+use muster_site::view::{self, Checks};
+use muster_site::{prepare, visible};
 use muster_storage::access::Rights;
 use muster_storage::command::PutMode;
 use muster_storage::model::{Object, ObjectKind};
@@ -26,14 +29,12 @@ use super::write::conditions::{Conditions, etag};
 use super::write::settle::{Settled, admitted, settle};
 use super::write::trial::{self, Report};
 use super::write::{ATTEMPTS, AuthenticatedCaller, Caller, busy, permit, write};
-use crate::access::{Access, visible};
-use crate::prepare::{self, Warning, warnings_for};
+use crate::access::Access;
 use crate::rest::handlers::Encoded;
 use crate::rest::handlers::Handlers;
 use crate::rest::request::extract::Forced;
 use crate::rest::request::extract::Kind;
-use crate::view::Checks;
-use crate::{App, Shared, view};
+use crate::{App, Shared};
 
 pub fn bind(handlers: &mut Handlers) {
     handlers.on(&api::CREATE_OBJECT, create);

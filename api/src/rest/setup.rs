@@ -8,6 +8,7 @@ use std::time::Duration;
 use axum::Json;
 use axum::extract::State;
 use futures::future::join_all;
+use muster_site::node::HostNetwork;
 use muster_storage::access::{Target, Verb};
 use muster_storage::model::{ObjectKind, Pool};
 use muster_types::Problem;
@@ -19,7 +20,6 @@ use super::handlers::Handlers;
 use super::request::body::Document;
 use super::request::extract::Params;
 use crate::access::Access;
-use crate::node::HostNetwork;
 use crate::{App, Shared};
 
 /// How long to wait for other DHCP servers. Some ping an address for three seconds before they offer it.

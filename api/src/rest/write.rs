@@ -17,6 +17,8 @@ use axum::extract::FromRequestParts;
 use axum::http::request::Parts;
 use dry_run::DryRun;
 use in_use::{Assessment, UseWarnings};
+use muster_site::cluster_error::OrProblem as _;
+use muster_site::prepare::{self, Proposed, Warning};
 use muster_storage::access::Rights;
 use muster_storage::model::{Object, ObjectKind, Sha256};
 use muster_storage::{Command, Outcome, Proposal, Rejection, Remember, RequestId, Revision};
@@ -28,8 +30,6 @@ use uuid::{Builder, Uuid};
 
 use crate::App;
 use crate::access::Access;
-use crate::cluster_error::OrProblem as _;
-use crate::prepare::{self, Proposed, Warning};
 use crate::rest::request::extract::Params;
 
 /// How long a write may take: a little longer than two elections.

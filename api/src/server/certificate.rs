@@ -5,15 +5,14 @@ use std::fmt;
 use std::sync::{Arc, OnceLock};
 
 use muster_raft::{Cluster, site_names};
+use muster_site::certificates::chain::Chain;
+use muster_site::prepare::open_secret;
 use muster_storage::model::{Object, ObjectKind, Record};
 use parking_lot::Mutex;
 use rustls::ServerConfig;
 use rustls::crypto::ring::Ticketer;
 use rustls::server::{ClientHello, ResolvesServerCert};
 use rustls::sign::CertifiedKey;
-
-use crate::certificates::chain::Chain;
-use crate::prepare::open_secret;
 
 /// TLS for the API. Clients get a certificate of the cluster, unless the company has one for the name that they ask for.
 pub fn tls(cluster: &Cluster) -> Arc<ServerConfig> {

@@ -1,6 +1,6 @@
 //! The short answer of `boot explain`, and who may read why a machine waits.
 
-use muster_api::access::visible::HIDDEN_REASON;
+use muster_site::visible::HIDDEN_REASON;
 use muster_storage::model::{Seen, Step};
 use muster_storage::{Command, Revision};
 use serde_json::{Value, json};

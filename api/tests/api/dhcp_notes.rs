@@ -1,6 +1,6 @@
 //! What people are told when DHCP does not do what they may expect.
 
-use muster_api::access::visible::HIDDEN_REASON;
+use muster_site::visible::HIDDEN_REASON;
 use muster_storage::Command;
 use muster_storage::command::{Bind, DhcpClient};
 use muster_storage::model::Octets;

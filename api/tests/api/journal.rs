@@ -5,7 +5,7 @@ mod search;
 
 use std::time::Duration;
 
-use muster_api::journal::Reader;
+use muster_journal::Reader;
 use muster_storage::journal::{Act, Body, Ending, JournalEntry, JournalFile, LeasePeriod, Stream};
 use muster_storage::model::{ClientKey, LeaseState, Octets, Sha256};
 use muster_storage::{Actor, Command, Mac, Revision, State, Timestamp, journal_file};

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use axum::body::Bytes;
 use futures::FutureExt as _;
-use muster_api::liveness::Heard;
+use muster_site::liveness::Heard;
 use muster_storage::State;
 use muster_storage::command::{Admission, JobCommand};
 use muster_storage::model::Sha256;

@@ -1,6 +1,6 @@
 //! A rename is one write, and changes nothing of a machine but its name.
 
-use muster_api::prepare::open_secret;
+use muster_site::prepare::open_secret;
 use muster_storage::model::Object;
 use serde_json::{Value, json};
 

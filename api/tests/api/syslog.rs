@@ -168,7 +168,7 @@ fn an_address_is_a_host_with_or_without_a_port() {
                 ..Settings::default()
             }));
             assert_eq!(
-                muster_api::delivery::check(&settings).is_ok(),
+                muster_journal::webhooks::check(&settings).is_ok(),
                 is_good,
                 "{address}"
             );

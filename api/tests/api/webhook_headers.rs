@@ -32,7 +32,7 @@ fn stored(api: &Api) -> Value {
     let webhook = api
         .cluster
         .read(|state| state.get::<Webhook>("hook").cloned());
-    let headers = muster_api::prepare::open_headers(&api.cluster, &webhook.unwrap());
+    let headers = muster_site::prepare::open_headers(&api.cluster, &webhook.unwrap());
     Value::from_iter(headers.unwrap())
 }
 

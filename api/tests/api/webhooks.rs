@@ -332,7 +332,7 @@ async fn an_idle_cluster_writes_nothing() {
     let mut receiver = subscribe(&api, "hook", json!({})).await;
     machine(&api, 1, "r1").await;
     let cluster = api.cluster.clone();
-    tokio::spawn(async move { muster_api::delivery::run(&cluster).await });
+    tokio::spawn(async move { muster_journal::webhooks::run(&cluster).await });
     receiver.expect("machine.created m1").await;
     caught_up(&api).await;
     let revision = || api.cluster.read(muster_storage::State::revision);

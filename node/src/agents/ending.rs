@@ -222,7 +222,7 @@ async fn store(cluster: &Cluster, bytes: Vec<u8>) {
     let node = cluster.clone();
     let stored = async {
         let (sha256, size) =
-            tokio::task::spawn_blocking(move || muster_api::journal::store_blob(&node, &bytes))
+            tokio::task::spawn_blocking(move || muster_journal::store_blob(&node, &bytes))
                 .await??;
         let patience = SPREAD_WAIT + cluster.latency().for_write();
         tokio::time::timeout(patience, cluster.spread(sha256, size)).await??;

@@ -4,8 +4,8 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use muster_api::liveness::Heard;
 use muster_raft::Cluster;
+use muster_site::liveness::Heard;
 use muster_storage::NodeId;
 use parking_lot::Mutex;
 use uuid::Uuid;

@@ -2,7 +2,7 @@
 
 use std::net::Ipv4Addr;
 
-use muster_api::node::QUICK_PROBE;
+use muster_site::node::QUICK_PROBE;
 use nix::net::if_::if_nametoindex;
 use serde::{Deserialize, Serialize};
 

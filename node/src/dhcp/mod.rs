@@ -37,8 +37,8 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use muster_api::node::About;
 use muster_raft::Cluster;
+use muster_site::node::About;
 use muster_storage::command::DhcpClient;
 use muster_storage::model::{Member, NodeId};
 use muster_storage::{Command, State};

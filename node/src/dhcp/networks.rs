@@ -5,7 +5,7 @@ use std::time::Duration;
 use std::{fs, io};
 
 use ipnet::Ipv4Net;
-use muster_api::node::HostNetwork;
+use muster_site::node::HostNetwork;
 use nix::ifaddrs::{InterfaceAddress, getifaddrs};
 
 use super::foreign::is_foreign;

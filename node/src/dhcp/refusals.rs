@@ -5,8 +5,8 @@ use std::net::Ipv4Addr;
 use std::time::Instant;
 
 use dhcproto::v4::MessageType;
-use muster_api::dhcp_notes;
-use muster_api::node::About;
+use muster_site::dhcp_notes;
+use muster_site::node::About;
 use muster_storage::{Mac, State};
 use muster_types::dhcp::{DhcpNote, DhcpNoteCode};
 use serde::{Deserialize, Serialize};

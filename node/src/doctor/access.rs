@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use muster_api::certificates::{self, Covered};
 use muster_raft::{Cluster, Placement};
+use muster_site::certificates::{self, Covered};
 use muster_storage::journal::{Receiver, Stream};
 use muster_storage::model::{Certificate, Provider, Settings, Token, User, Webhook};
 use muster_storage::{State, Timestamp};

@@ -1,6 +1,6 @@
 //! The alerts of the last day, and which of them tell of something that is still wrong.
 
-use muster_api::view;
+use muster_site::view;
 use muster_storage::event::Subject;
 use muster_storage::model::{AlertKind, LeaseState};
 use muster_storage::{State, Timestamp};

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::net::Ipv6Addr;
 
-use muster_api::prepare::subnet6_asks_nodes;
+use muster_site::prepare::subnet6_asks_nodes;
 use muster_storage::State;
 use muster_storage::model::{Machine, Subnet6};
 use serde::{Deserialize, Serialize};

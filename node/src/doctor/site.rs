@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use muster_api::node::Question;
-use muster_api::prepare;
 use muster_raft::{Cluster, Role, VouchedByAll};
+use muster_site::node::Question;
+use muster_site::prepare;
 use muster_storage::model::{Lease, NodeId, Object, ObjectKind, Record, SubnetMode};
 use muster_storage::{State, Timestamp};
 use muster_types::cluster::ServiceAddress;
@@ -179,7 +179,7 @@ impl Inspector {
         };
         let (answers, consoles) = tokio::join!(
             futures::future::join_all(asked),
-            muster_api::consoles::problems(&self.cluster),
+            muster_bmc_service::consoles::problems(&self.cluster),
         );
         site.machines.consoles = consoles;
         for answer in answers {

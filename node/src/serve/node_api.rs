@@ -8,9 +8,9 @@ use std::time::Duration;
 
 use futures::future::BoxFuture;
 use metrics_exporter_prometheus::PrometheusHandle;
-use muster_api::consoles::Consoles;
-use muster_api::node::{About, HostNetwork, Node, Question};
+use muster_bmc_service::consoles::Consoles;
 use muster_raft::{Answerer, Cluster, Error};
+use muster_site::node::{About, HostNetwork, Node, Question};
 use muster_storage::command::DhcpClient;
 use muster_storage::{NodeId, Timestamp};
 use muster_types::cluster::{Diagnosis, NodeFacts, ServiceAddress};

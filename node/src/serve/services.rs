@@ -1,6 +1,7 @@
 //! The services of a node that belongs to a cluster.
 
 use muster_api::Shared;
+use muster_bmc_service::power;
 use muster_raft::Cluster;
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
@@ -12,7 +13,7 @@ use crate::dhcp::{self, Interfaces};
 use crate::minority::Minority;
 use crate::reconcile;
 use crate::service_address::ServiceAddresses;
-use crate::{boot, event_log, power, ra, tftp, upkeep};
+use crate::{boot, event_log, ra, tftp, upkeep};
 use muster_config::ServeOptions;
 
 /// Services that run.
@@ -85,7 +86,8 @@ pub fn start(
         Ok(())
     });
 
-    let (power, token) = (power::run(app.clone()), stop.clone());
+    let power = power::run(cluster.clone(), app.bmc_reader.clone());
+    let token = stop.clone();
     services.spawn(async move {
         token.run_until_cancelled(power).await;
         Ok(())

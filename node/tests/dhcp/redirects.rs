@@ -1,7 +1,7 @@
 //! What `boot explain` and `leases why` say about boot data agrees with the replies.
 
-use muster_api::dhcp_notes::redirects;
 use muster_node::dhcp::no_boot_file;
+use muster_site::dhcp_notes::redirects;
 use muster_storage::Mac;
 
 use crate::world::{MAC, NODE, Packet, World};

@@ -14,6 +14,7 @@ use axum::response::{IntoResponse, Response};
 use axum::{Form, Json, Router};
 use muster_client::oidc::flow::{Flow, random};
 use muster_input::read;
+use muster_site::cluster_error::OrProblem as _;
 use muster_storage::journal::Origin;
 use muster_storage::model::Provider;
 use muster_types::access::{
@@ -23,7 +24,6 @@ use muster_types::access::{
 use muster_types::{Code, Problem};
 use tokio::sync::Semaphore;
 
-use crate::cluster_error::OrProblem as _;
 use crate::oidc::{self};
 use crate::rest::handlers::Encoded;
 use crate::rest::handlers::Handlers;

@@ -14,6 +14,7 @@ use axum::extract::State;
 use axum::http::{HeaderMap, header};
 use muster_input::read::{Content, Node};
 use muster_input::{Draft, Repeated};
+use muster_site::prepare::{self, Applying, Digests, Warning, warnings_for};
 use muster_storage::access::Rights;
 use muster_storage::command::PutMode;
 use muster_storage::model::{Object, ObjectKind, SetName};
@@ -33,7 +34,6 @@ use tokio::task::spawn_blocking;
 use super::merged::merged;
 use super::problems::{self, Sent};
 use super::sets::Set;
-use crate::prepare::{self, Applying, Digests, Warning, warnings_for};
 use crate::rest::handlers::Handlers;
 use crate::rest::handlers::Takes;
 use crate::rest::request::body::{Document, word};
@@ -350,7 +350,7 @@ impl Bundle<'_> {
 
     fn prepare(&self, repeats: bool) -> Result<Prepared, Problem> {
         let (app, rights) = (self.app, self.caller.rights());
-        let digests = Digests::new(app);
+        let digests = Digests::new(&app.cluster);
         let mut prepared = Prepared::default();
         if !repeats {
             prepared.first = expectation::guards(app, rights, &self.sent)?;

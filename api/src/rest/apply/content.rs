@@ -6,6 +6,7 @@ use axum::Json;
 use axum::extract;
 use muster_render::template;
 use muster_render::template::trial::{Case, Overlay, varied};
+use muster_site::prepare;
 use muster_storage::access::Rights;
 use muster_storage::command::PutMode;
 use muster_storage::model::{Content, Machine, Object};
@@ -19,7 +20,7 @@ use crate::rest::request::extract::Forced;
 use crate::rest::write::settle::settle_together;
 use crate::rest::write::trial::{self, Cases, insight};
 use crate::rest::write::{AuthenticatedCaller, permit, write};
-use crate::{App, Shared, prepare};
+use crate::{App, Shared};
 
 pub fn bind(handlers: &mut Handlers) {
     handlers.on(&api::INSTALL_CONTENT, install);

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use muster_input::Draft;
+use muster_site::prepare::{Applying, old_content};
 use muster_storage::State;
 use muster_storage::access::Rights;
 use muster_storage::model::{Mac, Machine, ObjectKind, SetName};
@@ -10,7 +11,6 @@ use muster_types::Problem;
 use serde_json::Value;
 use uuid::Uuid;
 
-use crate::prepare::{Applying, old_content};
 use crate::rest::write::settle::machine_uuid;
 
 /// Returns for each object what to write, or its problem.

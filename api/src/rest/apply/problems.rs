@@ -1,6 +1,7 @@
 //! Lists all problems of objects that were sent together, so that people can fix a file in one go.
 
 use muster_input::{Draft, Finding, listed};
+use muster_site::prepare::Digests;
 use muster_storage::access::Rights;
 use muster_storage::command::PutMode;
 use muster_storage::model::{Mac, Object, ObjectKind, SetName};
@@ -12,7 +13,6 @@ use muster_types::{Code, Problem};
 use super::bundle::{dropped, turn};
 use super::merged::merged;
 use crate::App;
-use crate::prepare::Digests;
 use crate::rest::write::conditions::{is_same, unchanged_since};
 use crate::rest::write::settle::{check_file, faults};
 use crate::rest::write::{permit, rejected};
@@ -212,7 +212,7 @@ fn against(
     mut rehearsal: DryRunState,
     mut objects: Vec<(&Sent, Object)>,
 ) -> Vec<Finding> {
-    let digests = &Digests::new(app);
+    let digests = &Digests::new(&app.cluster);
     // In the order in which they would be written.
     objects.sort_by_key(|(_, object)| turn(object));
     let (places, objects): (Vec<&Sent>, Vec<Object>) = objects.into_iter().unzip();

@@ -2,6 +2,9 @@
 
 use muster_input::Draft;
 use muster_input::read::Node;
+use muster_site::dhcp_notes;
+use muster_site::prepare::{self, Proposed, Warning};
+use muster_site::query::Item;
 use muster_storage::access::Rights;
 use muster_storage::command::{PowerCommand, PutMode};
 use muster_storage::model::{
@@ -17,14 +20,12 @@ use muster_types::resource::Resource;
 use muster_types::{Code, Problem};
 
 use super::super::write::permit;
-use crate::prepare::{self, Proposed, Warning};
-use crate::query::Item;
+use crate::App;
 use crate::rest::machines::bios::wanted_bios;
 use crate::rest::machines::installs::labelling;
 use crate::rest::machines::{boot_iso, redfish};
 use crate::rest::objects::patch::Patch;
 use crate::rest::write::trial::{self, Report};
-use crate::{App, dhcp_notes};
 
 pub enum Action {
     Patch(Patch),
@@ -279,8 +280,12 @@ impl Action {
                 if order.virtual_media {
                     boot_iso::check(app, machine.uuid).await?;
                 } else {
-                    warnings =
-                        dhcp_notes::before_install(app, rights, machine.uuid, &order.bootenv);
+                    warnings = dhcp_notes::before_install(
+                        &app.cluster,
+                        rights,
+                        machine.uuid,
+                        &order.bootenv,
+                    );
                 }
                 report =
                     trial::before_install(app, rights, machine.uuid, &order.bootenv, force).await?;

@@ -7,6 +7,12 @@ use axum::extract::State;
 use muster_input::params::ssh_keys;
 use muster_input::{missing_secret, no_value};
 use muster_raft::Purpose;
+use muster_site::cluster_error::OrProblem as _;
+use muster_site::param_schemas::Declared;
+use muster_site::prepare::{Digests, misspelt_params};
+use muster_site::query::{Condition, Item, Order, Scan};
+use muster_site::user_data::UserData;
+use muster_site::{dhcp_notes, visible};
 use muster_storage::Command;
 use muster_storage::access::{Rights, Scope};
 use muster_storage::command::{ClaimCommand, ClaimOrder};
@@ -20,17 +26,11 @@ use muster_types::{Code, Problem};
 use serde_json::{Value, json};
 use uuid::Uuid;
 
-use crate::access::visible;
-use crate::cluster_error::OrProblem as _;
-use crate::param_schemas::Declared;
-use crate::prepare::{Digests, misspelt_params};
-use crate::query::{Condition, Item, Order, Scan};
 use crate::rest::handlers::Handlers;
 use crate::rest::request::body::Document;
 use crate::rest::request::extract::Forced;
 use crate::rest::write::{AuthenticatedCaller, Caller, permit, rejected, trial, write};
-use crate::user_data::UserData;
-use crate::{App, Shared, dhcp_notes};
+use crate::{App, Shared};
 
 /// The most bytes in the params of a claim, with its keys and its user data. Clouds allow 16 to 256 KiB of user data.
 const PARAMS_MAX: usize = 256 << 10;
@@ -118,7 +118,7 @@ fn command(order: &ClaimOrder) -> Command {
 
 /// The digest is keyed, because the values may be secrets.
 fn creation(app: &App, id: Uuid, new: &NewClaim, values: &Values) -> ClaimCreation {
-    let digests = Digests::new(app);
+    let digests = Digests::new(&app.cluster);
     let asked = json!([
         new.count.unwrap_or(1),
         new.r#where,
@@ -322,7 +322,7 @@ async fn try_out(
         let report =
             trial::before_install_with(app, rights, machine, bootenv, values, force).await?;
         warnings.extend(report.iter().flat_map(trial::Report::warnings));
-        let of_dhcp = dhcp_notes::before_install(app, rights, machine, bootenv);
+        let of_dhcp = dhcp_notes::before_install(&app.cluster, rights, machine, bootenv);
         warnings.extend(of_dhcp.iter().map(ToString::to_string));
     }
     Ok(warnings)

@@ -2,6 +2,7 @@
 
 use axum::Json;
 use axum::extract::State;
+use muster_site::{view, visible};
 use muster_storage::Command;
 use muster_storage::access::Target;
 use muster_storage::command::{ClaimCommand, JobOrder, PutMode};
@@ -15,13 +16,13 @@ use muster_types::values::Page;
 use uuid::Uuid;
 
 use super::{changed, is_meant, named, page};
-use crate::access::{Access, visible};
+use crate::Shared;
+use crate::access::Access;
 use crate::rest::handlers::Handlers;
 use crate::rest::jobs::trial::{Doubts, try_bootenvs};
 use crate::rest::request::body::Document;
 use crate::rest::request::extract::Params;
 use crate::rest::write::{AuthenticatedCaller, Caller, write};
-use crate::{Shared, view};
 
 /// For how many machines of an offer the release is planned. Writes wait meanwhile.
 const PLANNED_MAX: usize = 1000;

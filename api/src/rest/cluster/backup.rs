@@ -10,6 +10,7 @@ use axum::response::{IntoResponse, Response};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use futures::StreamExt as _;
+use muster_site::cluster_error::OrProblem as _;
 use muster_storage::access::{Scope, Target, Verb};
 use muster_storage::journal::Act;
 use muster_storage::model::Artifact;
@@ -19,7 +20,6 @@ use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
 
 use crate::access::Access;
-use crate::cluster_error::OrProblem as _;
 use crate::rest::handlers::Handlers;
 use crate::rest::request::extract::{Params, text};
 use crate::{App, Shared, audit, auth};

@@ -3,6 +3,8 @@
 use axum::Json;
 use axum::body::Body;
 use axum::extract::State;
+use muster_site::cluster_error::OrProblem as _;
+use muster_site::prepare;
 use muster_storage::access::Target;
 use muster_storage::command::{ClaimCommand, PutMode};
 use muster_storage::model::MachineClaim;
@@ -11,11 +13,10 @@ use muster_types::cluster::{self as api, Rotation};
 use muster_types::{Code, Problem};
 
 use super::orders;
-use crate::cluster_error::OrProblem as _;
 use crate::rest::handlers::Handlers;
 use crate::rest::request::body::without_wishes;
 use crate::rest::write::{ATTEMPTS, AuthenticatedCaller, Caller, busy, write};
-use crate::{App, Shared, prepare};
+use crate::{App, Shared};
 
 /// How many objects are encrypted again in one write.
 const PART: usize = 500;

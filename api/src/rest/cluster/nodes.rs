@@ -3,6 +3,9 @@
 use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
+use muster_site::cluster_error::OrProblem as _;
+use muster_site::query::Item;
+use muster_site::visible;
 use muster_storage::model::ObjectKind;
 use muster_storage::{Command, NodeId};
 use muster_types::cluster::{self as api, LastCopy, Node, NodeImpact, RemovedNode};
@@ -10,9 +13,7 @@ use muster_types::resource::Resource;
 use muster_types::{Code, Problem};
 
 use super::orders;
-use crate::access::{Access, visible};
-use crate::cluster_error::OrProblem as _;
-use crate::query::Item;
+use crate::access::Access;
 use crate::rest::handlers::Encoded;
 use crate::rest::handlers::Handlers;
 use crate::rest::request::body::Document;

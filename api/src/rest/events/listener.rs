@@ -2,11 +2,12 @@
 
 use std::time::Duration;
 
+use muster_site::visible;
 use muster_storage::access::{Rights, Scope, Target, Verb};
 use muster_types::Problem;
 
 use crate::App;
-use crate::access::{Access, visible};
+use crate::access::Access;
 
 /// How often rights are asked for while nothing happens. A request must end within a second after they do.
 const RIGHTS_CHECK: Duration = Duration::from_millis(250);

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use axum::Json;
 use axum::extract::State;
+use muster_site::query::{Condition, Reader};
 use muster_storage::Revision;
 use muster_storage::access::Rights;
 use muster_types::objects::{self as api, Awaited, WAIT_SECS_MAX, WaitQuery};
@@ -18,7 +19,6 @@ use tokio::time::{Instant, sleep, timeout_at};
 
 use super::{Listener, cut_off};
 use crate::access::Access;
-use crate::query::{Condition, Reader};
 use crate::rest::handlers::Handlers;
 use crate::rest::lookup;
 use crate::rest::request::extract::ResourcePath;

@@ -9,6 +9,8 @@ use axum::http::HeaderMap;
 use axum::response::sse::{Event, KeepAlive, Sse};
 use axum::response::{IntoResponse as _, Response};
 use futures::StreamExt as _;
+use muster_site::query::{Condition, Item, Order, Reader, Scan};
+use muster_site::{query, visible};
 use muster_storage::access::{Rights, Scope, Target};
 use muster_storage::event::{Action, Subject};
 use muster_storage::model::{Machine, Object, Record};
@@ -25,8 +27,7 @@ use tokio_stream::wrappers::ReceiverStream;
 use uuid::Uuid;
 
 use super::{KEEP_ALIVE, Listener, cut_off, numbered};
-use crate::access::{Access, visible};
-use crate::query::{self, Condition, Item, Order, Reader, Scan};
+use crate::access::Access;
 use crate::rest::handlers::Handlers;
 use crate::rest::request::extract::Params;
 use crate::rest::{events, lookup};

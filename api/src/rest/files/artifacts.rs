@@ -126,7 +126,7 @@ pub async fn publish(
     let holders = spread.map_err(|error| match error {
         // Too few nodes can take it now.
         muster_raft::Error::Refused(detail) => Problem::new(Code::Unavailable, detail),
-        other => crate::cluster_error::problem(other),
+        other => muster_site::cluster_error::problem(other),
     })?;
     let caller = announced::continued(app, caller, path);
     for _ in 0..ATTEMPTS {

@@ -3,7 +3,9 @@
 use std::net::Ipv4Addr;
 
 use axum::{Json, extract};
+use muster_journal::{self as journal, Reader};
 use muster_raft::Cluster;
+use muster_site::visible;
 use muster_storage::access::{ADMIN, Scope, Target};
 use muster_storage::journal::{Body, LeasePeriod, Stream};
 use muster_storage::model::{LeaseState, ObjectKind};
@@ -13,8 +15,7 @@ use muster_types::{Code, Problem};
 
 use super::versions::require_record;
 use crate::Shared;
-use crate::access::{Access, visible};
-use crate::journal::{self, Reader};
+use crate::access::Access;
 use crate::rest::request::extract::{Key, Params};
 
 /// How far the clock of a client may be ahead of the cluster's when it asks for the present.

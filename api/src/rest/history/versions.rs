@@ -2,6 +2,7 @@
 
 use std::collections::VecDeque;
 
+use muster_journal::Reader;
 use muster_raft::Cluster;
 use muster_storage::access::{Rights, Target};
 use muster_storage::event::Subject;
@@ -11,7 +12,6 @@ use muster_storage::{Mac, Revision, State, Timestamp};
 use muster_types::{Code, Problem};
 use uuid::Uuid;
 
-use crate::journal::Reader;
 use crate::rest::lookup;
 
 pub const DELETED: &str = "deleted";

@@ -5,6 +5,7 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use muster_render::agent;
 use muster_render::template::nodes_for;
+use muster_site::liveness::AgentLiveness;
 use muster_storage::access::{Target, Verb};
 use muster_storage::command::JobCommand;
 use muster_storage::model::{Agents, Sha256};
@@ -15,7 +16,6 @@ use muster_types::{Code, Problem};
 
 use crate::Shared;
 use crate::access::Access;
-use crate::liveness::AgentLiveness;
 use crate::rest::handlers::Handlers;
 use crate::rest::request::body::Document;
 use crate::rest::request::extract::Key;

@@ -5,6 +5,7 @@ use axum::body::Body;
 use axum::extract::State;
 use axum::http::header;
 use axum::response::{IntoResponse, Response};
+use muster_site::view;
 use muster_storage::Revision;
 use muster_storage::journal::Act;
 use muster_storage::model::ReturnedFile;
@@ -17,7 +18,7 @@ use crate::access::Access;
 use crate::rest::handlers::Handlers;
 use crate::rest::machines::secrets::NO_STORE;
 use crate::rest::request::extract::{Key, Params};
-use crate::{App, Shared, audit, auth, view};
+use crate::{App, Shared, audit, auth};
 
 /// How many bytes are sent at a time.
 const PIECE: usize = 256 << 10;

@@ -4,6 +4,7 @@ use axum::Json;
 use axum::extract::State;
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use futures::TryStreamExt as _;
+use muster_site::node::Question;
 use muster_storage::Revision;
 use muster_storage::model::Log;
 use muster_types::agent::{PIECE_MAX, Progress};
@@ -15,7 +16,6 @@ use tokio::time::{Duration, timeout};
 
 use super::{find, run_in};
 use crate::access::Access;
-use crate::node::Question;
 use crate::rest::handlers::Handlers;
 use crate::rest::request::extract::{Key, Params};
 use crate::{App, Shared};

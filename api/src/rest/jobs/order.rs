@@ -5,6 +5,9 @@ use std::collections::BTreeSet;
 use axum::Json;
 use axum::extract::State;
 use muster_raft::{Keyring, Purpose};
+use muster_site::cluster_error::OrProblem as _;
+use muster_site::param_schemas::Declared;
+use muster_site::view;
 use muster_storage::command::{JobCommand, JobOrder};
 use muster_storage::model;
 use muster_storage::state::{Plan, too_costly};
@@ -15,13 +18,11 @@ use muster_types::{Code, Problem, ProblemReason};
 use super::tokens;
 use super::trial::{self, Doubts};
 use super::unavailable::{self, Reasons};
-use crate::cluster_error::OrProblem as _;
-use crate::param_schemas::Declared;
 use crate::rest::handlers::Handlers;
 use crate::rest::lookup;
 use crate::rest::request::body::Document;
 use crate::rest::write::{ATTEMPTS, AuthenticatedCaller, Caller, permit, write};
-use crate::{App, Shared, view};
+use crate::{App, Shared};
 
 /// The most bytes in the params of an order.
 const PARAMS_MAX: usize = 256 << 10;
@@ -149,7 +150,7 @@ async fn submit(
             .read(|state| trial::warnings(state, &plan, doubts));
         // With `power`, machines may begin without their agents.
         if !order.power {
-            warnings.extend(crate::liveness::warning(&app.cluster, &plan.runs).await);
+            warnings.extend(muster_site::liveness::warning(&app.cluster, &plan.runs).await);
         }
     }
     let command = Command::from(JobCommand::Order(order));

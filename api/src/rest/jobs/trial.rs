@@ -288,7 +288,7 @@ pub fn warnings(state: &State, plan: &Plan, doubts: Doubts) -> Vec<String> {
     let mut all = steps_left_out(plan);
     all.extend(unused_params(state, plan));
     all.extend(installs_with_claim(state, plan));
-    all.extend(crate::prepare::step_warnings(state, plan));
+    all.extend(muster_site::prepare::step_warnings(state, plan));
     all.extend(
         doubts
             .iter()

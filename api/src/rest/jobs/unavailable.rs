@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 
 use muster_raft::Cluster;
 use muster_render::template::reads_job_machines;
+use muster_site::liveness::AgentLiveness;
 use muster_storage::State;
 use muster_storage::model::{Job, Run, Work, Workflow, WorkflowStep};
 use muster_storage::state::{Plan, Unavailable};
@@ -14,8 +15,6 @@ use muster_types::jobs::{SKIP_UNAVAILABLE, SkipReason, SkippedMachine};
 use muster_types::liveness::AgentState;
 use muster_types::{Code, Problem};
 use uuid::Uuid;
-
-use crate::liveness::AgentLiveness;
 
 const SILENT: &str = "its agent is silent; see `muster agent list`";
 

@@ -7,10 +7,9 @@ use axum::extract::Request;
 use axum::http::{HeaderMap, Method, StatusCode, header};
 use axum::middleware::Next;
 use axum::response::Response;
+use muster_site::prepare::old_content::{adapt_bootenv, adapt_content, items_of};
 use muster_types::{Code, Problem};
 use serde_json::Value;
-
-use crate::prepare::old_content::{adapt_bootenv, adapt_content, items_of};
 
 /// Rewrites the items of these lists, if an old client asks.
 pub async fn adapt(request: Request, next: Next) -> Result<Response, Problem> {

@@ -5,6 +5,8 @@ use std::sync::Arc;
 
 use axum::Json;
 use axum::extract::State;
+use muster_site::node::About;
+use muster_site::{dhcp_notes, view, visible};
 use muster_storage::Change;
 use muster_storage::access::{Rights, Target, Verb};
 use muster_storage::command::{DhcpClient, Traits};
@@ -16,11 +18,10 @@ use muster_types::leases::{LeaseChange, LeaseStory};
 use muster_types::values::Fields;
 use muster_types::{Code, Problem};
 
-use crate::access::{Access, visible};
-use crate::node::About;
+use crate::access::Access;
 use crate::rest::lookup;
 use crate::rest::request::extract::Key;
-use crate::{App, Shared, dhcp_notes, view};
+use crate::{App, Shared};
 
 /// How many changes are shown, starting with the latest.
 const HISTORY_MAX: usize = 100;

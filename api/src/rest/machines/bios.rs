@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use axum::Json;
 use axum::extract::State;
+use muster_bmc_service::readings::hardware::REQUEST_WAIT;
 use muster_storage::access::{Rights, Target, Verb};
 use muster_storage::command::PowerCommand;
 use muster_storage::model::{BIOS_PARAM, BiosSettings, BmcChange, BmcProblem, Machine};
@@ -13,7 +14,6 @@ use muster_types::{Code, Problem};
 
 use super::power::{machine, place};
 use crate::access::Access;
-use crate::controllers::hardware::REQUEST_WAIT;
 use crate::rest::handlers::{Encoded, Handlers};
 use crate::rest::request::body::Document;
 use crate::rest::request::extract::Key;
@@ -51,7 +51,7 @@ async fn show(
     });
     let conflict = |problem: BmcProblem| Problem::new(Code::Conflict, problem.detail);
     let session = app
-        .controllers
+        .bmc_reader
         .open(&app.cluster, &machine, REQUEST_WAIT)
         .await;
     let session = session.map_err(conflict)?;

@@ -13,6 +13,9 @@ use axum::response::{IntoResponse, Response};
 use muster_render::machine_token;
 use muster_render::template::trial::Overlay;
 use muster_render::template::{self, Job, NodeView, RenderContext};
+use muster_site::cluster_error::OrProblem as _;
+use muster_site::param_schemas::Declared;
+use muster_site::{prepare, visible};
 use muster_storage::access::{Rights, Target, Verb};
 use muster_storage::model::{Bootenv, HIDDEN, Machine, Object, ObjectKind, Template};
 use muster_storage::state::Kept;
@@ -21,14 +24,12 @@ use muster_types::values::Page;
 use muster_types::{Code, Problem};
 
 use super::secrets::{self, NO_STORE};
-use crate::access::{Access, visible};
-use crate::cluster_error::OrProblem as _;
-use crate::param_schemas::Declared;
+use crate::access::Access;
 use crate::rest::handlers::Handlers;
 use crate::rest::lookup;
 use crate::rest::request::body::Document;
 use crate::rest::request::extract::{Key, Params};
-use crate::{App, Shared, audit, auth, prepare};
+use crate::{App, Shared, audit, auth};
 
 pub fn bind(handlers: &mut Handlers) {
     handlers.on(&api::RENDER_TEMPLATE, render);

@@ -2,6 +2,7 @@
 
 use axum::Json;
 use axum::extract::State;
+use muster_site::visible;
 use muster_storage::access::{Rights, Target, Verb};
 use muster_storage::model::{Listed as _, Machine, ObjectKind};
 use muster_storage::{State as Remembered, Timestamp};
@@ -10,7 +11,7 @@ use muster_types::machines::{self as api, Boot, BootsQuery};
 use muster_types::values::Page;
 
 use crate::Shared;
-use crate::access::{Access, visible};
+use crate::access::Access;
 use crate::rest::handlers::Handlers;
 use crate::rest::request::extract::Params;
 

@@ -5,6 +5,8 @@ use std::time::Duration;
 use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
+use muster_bmc_service::consoles::{ConsoleId, ConsoleRequest, Vendor, host_keys};
+use muster_bmc_service::readings;
 use muster_storage::access::{Target, Verb};
 use muster_storage::journal::Act;
 use muster_storage::model::Machine;
@@ -17,12 +19,11 @@ use tokio::time::Instant;
 
 use super::secrets::NO_STORE;
 use crate::access::Access;
-use crate::consoles::{ConsoleId, ConsoleRequest, Vendor, host_keys};
 use crate::rest::handlers::{Encoded, Handlers};
 use crate::rest::request::body::Document;
 use crate::rest::request::extract::{Key, Params};
 use crate::rest::{DONE, lookup};
-use crate::{App, Shared, audit, auth, controllers};
+use crate::{App, Shared, audit, auth};
 
 /// One audit entry stands for the same action of a user during this time.
 const AUDIT_EVERY: Duration = Duration::from_secs(600);
@@ -104,7 +105,7 @@ async fn host_key(
     if app.cluster.read(muster_storage::State::is_paused) {
         return Err(Problem::new(Code::Conflict, PAUSED));
     }
-    let keys = async { host_keys(&controllers::target(&app.cluster, &machine)?, port).await };
+    let keys = async { host_keys(&readings::target(&app.cluster, &machine)?, port).await };
     let keys = keys
         .await
         .map_err(|problem| Problem::new(Code::Conflict, problem.detail))?;

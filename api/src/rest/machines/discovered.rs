@@ -3,6 +3,7 @@
 use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
+use muster_site::view;
 use muster_storage::Command;
 use muster_storage::access::{Rights, Scope, Target, Verb};
 use muster_storage::command::{DiscoveryCommand, PutMode};
@@ -21,7 +22,7 @@ use crate::rest::request::body::Document;
 use crate::rest::request::extract::{Key, Params};
 use crate::rest::write::{AuthenticatedCaller, Caller, write};
 use crate::rest::{DONE, lookup};
-use crate::{App, Shared, view};
+use crate::{App, Shared};
 
 pub fn bind(handlers: &mut Handlers) {
     handlers.on(&api::LIST_DISCOVERED, list);

@@ -3,6 +3,9 @@
 use axum::Json;
 use axum::extract::State;
 use muster_bmc::hardware::LogEntry;
+use muster_bmc_service::readings;
+use muster_bmc_service::readings::hardware::{REQUEST_WAIT, obstacle, store_health};
+use muster_site::view;
 use muster_storage::access::{Rights, Target, Verb};
 use muster_storage::journal::Act;
 use muster_storage::model::{BmcProblem, Machine};
@@ -13,13 +16,12 @@ use muster_types::power::PowerQuery;
 use muster_types::{Code, Problem, fields};
 
 use crate::access::Access;
-use crate::controllers::hardware::{REQUEST_WAIT, obstacle, store_health};
 use crate::rest::handlers::Handlers;
 use crate::rest::lookup;
 use crate::rest::request::body::Document;
 use crate::rest::request::extract::{Key, Params};
 use crate::rest::write::AuthenticatedCaller;
-use crate::{App, Shared, audit, controllers, view};
+use crate::{App, Shared, audit};
 
 pub fn bind(handlers: &mut Handlers) {
     handlers.on(&api::GET_MACHINE_HEALTH, health);
@@ -76,10 +78,10 @@ async fn health(
         return Ok(Json(stored));
     }
     let (power, health) = app
-        .controllers
+        .bmc_reader
         .read_with_health(cluster, &machine, &mut None)
         .await;
-    controllers::store(cluster, vec![power.clone()]).await;
+    readings::store(cluster, vec![power.clone()]).await;
     store_health(cluster, vec![health.clone()]).await;
     let now = cluster.now();
     Ok(Json(cluster.read(|state| {
@@ -103,7 +105,7 @@ async fn events(
         BmcUse::ReadField(fields::HEALTH),
     )?;
     let read = match app
-        .controllers
+        .bmc_reader
         .open(&app.cluster, &machine, REQUEST_WAIT)
         .await
     {
@@ -141,7 +143,7 @@ async fn firmware(
         })));
     }
     let (reading, failure) = app
-        .controllers
+        .bmc_reader
         .read_firmware(cluster, &machine, REQUEST_WAIT)
         .await;
     store_health(cluster, vec![reading.clone()]).await;
@@ -181,7 +183,7 @@ async fn locate(
     };
     audit::record(&app, act).await?;
     let session = app
-        .controllers
+        .bmc_reader
         .open(&app.cluster, &machine, REQUEST_WAIT)
         .await
         .map_err(conflict)?;

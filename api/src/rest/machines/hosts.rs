@@ -3,6 +3,7 @@
 use axum::Json;
 use axum::extract::State;
 use muster_render::template::readable_params;
+use muster_site::query::{Condition, Field, Item, Order, Reader, Scan};
 use muster_storage::model::Object;
 use muster_types::Problem;
 use muster_types::fields::{ADDRESSES6, CLAIM};
@@ -14,7 +15,6 @@ use serde_json::{Map, Value};
 
 use crate::Shared;
 use crate::access::Access;
-use crate::query::{Condition, Field, Item, Order, Reader, Scan};
 use crate::rest::handlers::Handlers;
 use crate::rest::objects::search::PAGE_OCTETS;
 use crate::rest::request::extract::Params;

@@ -11,6 +11,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use muster_input::Draft;
 use muster_sheet::{Fault, Sheet};
+use muster_site::prepare;
 use muster_storage::Command;
 use muster_storage::access::Rights;
 use muster_storage::command::PutMode;
@@ -30,7 +31,7 @@ use crate::rest::request::body::Document;
 use crate::rest::request::extract::Forced;
 use crate::rest::write::settle::{admitted, settle};
 use crate::rest::write::{AuthenticatedCaller, permit, rejected, trial, write};
-use crate::{App, Shared, prepare};
+use crate::{App, Shared};
 use wanted::{Wanted, Wish};
 
 /// How many faults and notes an answer lists.

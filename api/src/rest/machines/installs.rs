@@ -3,6 +3,7 @@
 use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
+use muster_site::{dhcp_notes, prepare, view, visible};
 use muster_storage::access::{Rights, Target, Verb};
 use muster_storage::command::PowerCommand;
 use muster_storage::model::{ObjectKind, Step};
@@ -14,7 +15,7 @@ use muster_types::values::Page;
 use muster_types::{Code, Problem, fields};
 use uuid::Uuid;
 
-use crate::access::{Access, visible};
+use crate::access::Access;
 use crate::rest::handlers::Encoded;
 use crate::rest::handlers::Handlers;
 use crate::rest::request::body::Document;
@@ -24,7 +25,7 @@ use crate::rest::write::conditions::Conditions;
 use crate::rest::write::trial::{self};
 use crate::rest::write::{AuthenticatedCaller, permit};
 use crate::rest::{DONE, lookup};
-use crate::{App, Shared, dhcp_notes, prepare, view};
+use crate::{App, Shared};
 
 pub fn bind(handlers: &mut Handlers) {
     handlers.on(&api::INSTALL_MACHINE, order);
@@ -93,7 +94,7 @@ async fn order(
     let mut of_dhcp = Vec::new();
     if !virtual_media {
         of_dhcp = prepare::told(&dhcp_notes::before_install(
-            &app,
+            &app.cluster,
             caller.rights(),
             machine,
             &bootenv,

@@ -3,7 +3,9 @@
 use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
+use muster_bmc_service::readings;
 use muster_input::Draft;
+use muster_site::view;
 use muster_storage::Command;
 use muster_storage::access::{Rights, Target, Verb};
 use muster_storage::command::{PowerCommand, PutMode};
@@ -26,7 +28,7 @@ use crate::rest::request::extract::{Forced, Key, Params, location};
 use crate::rest::write::conditions::Conditions;
 use crate::rest::write::{AuthenticatedCaller, Caller, permit, rejected, write};
 use crate::rest::{DONE, lookup};
-use crate::{App, Shared, controllers, view};
+use crate::{App, Shared};
 
 pub fn bind(handlers: &mut Handlers) {
     handlers.on(&api::GET_POWER, show);
@@ -81,8 +83,8 @@ async fn read_now(app: &App, machine: &Machine) -> Power {
             ..stored(app, machine.uuid)
         };
     }
-    let reading = app.controllers.read(&app.cluster, machine, &mut None).await;
-    controllers::store(&app.cluster, vec![reading.clone()]).await;
+    let reading = app.bmc_reader.read(&app.cluster, machine, &mut None).await;
+    readings::store(&app.cluster, vec![reading.clone()]).await;
     app.cluster.read(|state| {
         view::power(
             state,
@@ -224,7 +226,7 @@ async fn set_bmc(
             return Err(PAUSED.to_owned());
         }
         let target =
-            controllers::target_with(&app.cluster, &bmc, String::new()).map_err(|it| it.detail)?;
+            readings::target_with(&app.cluster, &bmc, String::new()).map_err(|it| it.detail)?;
         target.offered_certificate().await.map_err(|it| it.detail)
     };
     let offered = offered.await;
@@ -237,7 +239,7 @@ async fn set_bmc(
         };
         bmc.certificate = offered.clone().map_err(failed)?.or(bmc.certificate);
     }
-    let changes = json!({"bmc": controllers::patch(&bmc, bmc.password.as_deref())});
+    let changes = json!({"bmc": readings::patch(&bmc, bmc.password.as_deref())});
     let patch = Patch::Merge(Draft::of_fields(
         ObjectKind::Machine,
         muster_input::parse(changes)?,

@@ -2,6 +2,8 @@
 
 use axum::Json;
 use axum::extract::State;
+use muster_site::cluster_error::OrProblem as _;
+use muster_site::prepare;
 use muster_storage::access::{Rights, Target, Verb};
 use muster_storage::command::MachineRename;
 use muster_storage::model::{
@@ -11,14 +13,13 @@ use muster_storage::{Command, Revision};
 use muster_types::machines::{NewName, RENAME_MACHINE, RenamedMachine};
 use muster_types::{Code, Problem};
 
-use crate::cluster_error::OrProblem as _;
 use crate::rest::handlers::Handlers;
 use crate::rest::lookup;
 use crate::rest::request::body::Document;
 use crate::rest::request::extract::Key;
 use crate::rest::write::conditions::Conditions;
 use crate::rest::write::{ATTEMPTS, AuthenticatedCaller, Caller, busy, write};
-use crate::{App, Shared, prepare};
+use crate::{App, Shared};
 
 pub fn bind(handlers: &mut Handlers) {
     handlers.on(&RENAME_MACHINE, rename);

@@ -4,6 +4,8 @@ use axum::extract::State;
 use axum::http::header;
 use muster_raft::{Keyring, Purpose};
 use muster_render::template::{may_open, readable_params};
+use muster_site::cluster_error::OrProblem as _;
+use muster_site::visible::OF_PROFILE;
 use muster_storage::access::{Rights, Target, Verb};
 use muster_storage::journal::Act;
 use muster_storage::model::{HIDDEN, Machine, ObjectKind};
@@ -13,9 +15,7 @@ use muster_types::values::Page;
 use muster_types::{Code, Problem};
 use serde_json::Value;
 
-use crate::access::visible::OF_PROFILE;
 use crate::access::{Access, Sender};
-use crate::cluster_error::OrProblem as _;
 use crate::rest::handlers::Encoded;
 use crate::rest::handlers::Handlers;
 use crate::rest::lookup;

@@ -5,6 +5,7 @@ use axum::http::{HeaderMap, StatusCode, header};
 use json_patch::{PatchErrorKind, PatchOperation};
 use muster_input::Draft;
 use muster_input::read::{Content, DEPTH_MAX};
+use muster_site::{prepare, visible};
 use muster_storage::access::{Rights, Target};
 use muster_storage::command::PutMode;
 use muster_storage::model::ObjectKind;
@@ -16,7 +17,6 @@ use muster_types::{Code, Problem};
 use serde_json::Value;
 
 use super::put_over;
-use crate::access::visible;
 use crate::rest::handlers::Encoded;
 use crate::rest::lookup::{name, there};
 use crate::rest::request::body::{Document, word};
@@ -26,7 +26,7 @@ use crate::rest::request::extract::Kind;
 use crate::rest::write::conditions::Conditions;
 use crate::rest::write::settle::{Settled, admitted, check_file, settle};
 use crate::rest::write::{AuthenticatedCaller, unreadable};
-use crate::{App, Shared, prepare};
+use crate::{App, Shared};
 
 /// The most operations in one patch.
 const OPERATIONS_MAX: usize = 1000;

@@ -2,6 +2,7 @@
 
 use axum::extract::State;
 use axum::http::header;
+use muster_site::query::{Condition, Field, Item, Order, Rank, Reader, Scan};
 use muster_storage::access::Rights;
 use muster_types::Problem;
 use muster_types::limits::{PAGE_DEFAULT, PAGE_MAX};
@@ -13,7 +14,6 @@ use muster_types::{cluster, leases};
 use serde_json::json;
 
 use crate::access::Access;
-use crate::query::{Condition, Field, Item, Order, Rank, Reader, Scan};
 use crate::rest::handlers::Encoded;
 use crate::rest::handlers::Handlers;
 use crate::rest::handlers::Takes;

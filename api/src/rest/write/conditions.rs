@@ -13,6 +13,9 @@ use axum::http::request::Parts;
 use axum::http::{HeaderMap, HeaderValue, Method, StatusCode, header};
 use axum::middleware::Next;
 use axum::response::{IntoResponse as _, Response};
+use muster_site::prepare::Digests;
+use muster_site::view::Checks;
+use muster_site::{view, visible};
 use muster_storage::access::{Rights, Target, Verb};
 use muster_storage::command::PutMode;
 use muster_storage::model::{Machine, Object, ObjectKind};
@@ -24,10 +27,8 @@ use serde_json::Value;
 use sha2::Digest as _;
 
 use super::{Caller, write};
-use crate::access::{Access, visible};
-use crate::prepare::Digests;
+use crate::access::Access;
 use crate::rest::lookup::find;
-use crate::view::{self, Checks};
 use crate::{App, Shared};
 
 /// Length of a digest in a tag, in bytes.

@@ -10,6 +10,8 @@ use axum::middleware::Next;
 use axum::response::{IntoResponse as _, Response};
 use muster_input::merge::changed_fields;
 use muster_input::{PASSWORD, PASSWORD_HASH};
+use muster_site::prepare::{Digests, Warning};
+use muster_site::{prepare, view, visible};
 use muster_storage::access::Rights;
 use muster_storage::event::{Action, Subject};
 use muster_storage::model::{Object, Token};
@@ -23,9 +25,8 @@ use serde_json::{Value, json};
 
 use super::in_use::UseWarnings;
 use super::trial::Report;
-use crate::access::{Access, visible};
-use crate::prepare::{self, Digests, Warning};
-use crate::{App, Shared, view};
+use crate::access::Access;
+use crate::{App, Shared};
 
 /// The writes of one request, and what they would change.
 #[derive(Clone, Debug, Default)]
@@ -184,7 +185,7 @@ impl Progress {
         rights: &Rights,
         changes: impl Iterator<Item = &'a Arc<Change>>,
     ) -> Vec<Difference> {
-        let digests = Digests::new(app);
+        let digests = Digests::new(&app.cluster);
         let of = |change: &Arc<Change>| {
             let copy = self.copy.as_ref()?.state();
             app.cluster

@@ -8,6 +8,7 @@ use std::sync::Arc;
 use axum::extract::Request;
 use axum::middleware::Next;
 use axum::response::Response;
+use muster_site::visible;
 use muster_storage::access::{Rights, Target};
 use muster_storage::command::PowerCommand;
 use muster_storage::model::{BmcChange, ObjectKind, PowerAction};
@@ -19,7 +20,6 @@ use serde_json::{Map, Value};
 use uuid::Uuid;
 
 use super::Caller;
-use crate::access::visible;
 
 /// How many machines an answer describes. People read them before they answer a question.
 const TOLD_MAX: usize = 20;

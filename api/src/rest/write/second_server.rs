@@ -1,12 +1,12 @@
 //! Warns before Muster becomes a second DHCP server in one of this node's networks.
 
 use futures::future::join_all;
+use muster_site::node::{HostNetwork, QUICK_PROBE};
+use muster_site::prepare::Warning;
 use muster_storage::State;
 use muster_storage::model::{Listed as _, Object, ObjectKind, Subnet, SubnetMode};
 
 use crate::App;
-use crate::node::{HostNetwork, QUICK_PROBE};
-use crate::prepare::Warning;
 
 /// Probes the networks in which these objects make Muster hand out addresses for the first time.
 pub async fn warnings(app: &App, written: &[Object]) -> Vec<Warning> {

@@ -1,6 +1,10 @@
 //! Prepares objects for a write: asks for the rights, checks them as far as a node can, and encrypts their secrets.
 
 use muster_input::Draft;
+use muster_journal::webhooks;
+use muster_site::cluster_error::OrProblem as _;
+use muster_site::prepare::{self, Digests};
+use muster_site::{certificates, param_schemas};
 use muster_storage::access::{Denied, Rights, Target, Verb};
 use muster_storage::command::PutMode;
 use muster_storage::model::{Object, ObjectKind};
@@ -12,9 +16,7 @@ use uuid::Uuid;
 use super::super::write::{permit, unreadable};
 use super::conditions::unchanged_since;
 use super::passwords::hashed;
-use crate::cluster_error::OrProblem as _;
-use crate::prepare::{self, Digests};
-use crate::{App, certificates, delivery, oidc, param_schemas};
+use crate::{App, oidc};
 
 /// An object that was sent, ready to be proposed.
 pub struct Settled {
@@ -63,7 +65,7 @@ pub fn settle(
     let mut object = draft.parse()?;
     permit::objects(app, rights, [&object], mode)?;
     let unchanged = match read_at {
-        Some(_) => unchanged_since(app, rights, &Digests::new(app), read_at, &object)?,
+        Some(_) => unchanged_since(app, rights, &Digests::new(&app.cluster), read_at, &object)?,
         None => None,
     };
     let before = settle_together(app, rights, std::slice::from_mut(&mut object), force)?;
@@ -124,7 +126,7 @@ pub fn faults(app: &App, rights: &Rights, objects: &[Object]) -> Vec<(usize, Pro
         let checked = [
             certificates::check(cluster, object),
             oidc::check(object),
-            delivery::check(object),
+            webhooks::check(object),
         ];
         // A certificate that has expired since must not hold up the file that lists it.
         let is_new = |state: &State| {

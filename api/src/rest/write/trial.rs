@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use muster_render::kernel::Loaders;
 use muster_render::template::trial::{Case, Failure, Overlay, Tried, run};
 use muster_render::template::{self, NodeView};
+use muster_site::{prepare, visible};
 use muster_storage::State;
 use muster_storage::access::{Rights, Target};
 use muster_storage::model::{DiskChoice, Machine, Medium, Object, ObjectKind};
@@ -18,8 +19,7 @@ use muster_types::{Code, Problem};
 use serde_json::{Value, json};
 use uuid::Uuid;
 
-use crate::access::visible;
-use crate::{App, prepare};
+use crate::App;
 
 /// How many failures an answer lists.
 const TOLD_MAX: usize = 20;

@@ -1,14 +1,14 @@
 //! Fields that a writer may not read. A write cannot name them, and leaves them as they are.
 
 use muster_input::Draft;
+use muster_site::prepare::editable;
+use muster_site::visible;
 use muster_storage::access::{Rights, Target, Verb};
 use muster_storage::model::{Object, ObjectKind};
 use muster_storage::{Revision, State};
 use muster_types::{Code, Problem};
 use serde_json::{Map, Value};
 
-use crate::access::visible;
-use crate::prepare::editable;
 use crate::rest::lookup::stored;
 
 type Fields = Map<String, Value>;

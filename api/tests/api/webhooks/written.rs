@@ -11,7 +11,7 @@ fn secret(api: &Api) -> String {
     let record = api
         .cluster
         .read(|state| state.object(ObjectKind::Webhook, "hook").cloned());
-    muster_api::prepare::open_secret(&api.cluster, &record.unwrap().object).unwrap()
+    muster_site::prepare::open_secret(&api.cluster, &record.unwrap().object).unwrap()
 }
 
 fn hook(path: &str, secret: Option<&str>) -> Value {
@@ -120,7 +120,7 @@ async fn a_new_url_needs_the_secret_again_by_every_way_in() {
 fn addresses_of_the_own_host_and_link_are_refused_in_any_spelling() {
     let check = |host| {
         let url = format!("http://{host}/");
-        muster_api::delivery::check(&Object::Webhook(Webhook {
+        muster_journal::webhooks::check(&Object::Webhook(Webhook {
             url,
             ..Webhook::default()
         }))

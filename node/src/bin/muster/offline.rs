@@ -5,10 +5,10 @@ use std::fs::File;
 use std::io::{self, BufRead as _, BufWriter, Write};
 use std::path::{Path, PathBuf};
 
-use muster_api::view;
 use muster_cli::host::NodeCommand;
 use muster_cli::{Error, Printer};
 use muster_raft::Inspection;
+use muster_site::view;
 use muster_storage::event::{Action, Subject};
 use muster_storage::model::{Object, Sha256};
 use muster_storage::state::Row;

@@ -7,7 +7,7 @@ use std::time::{Duration, Instant};
 
 use bytes::{BufMut as _, Bytes, BytesMut};
 use dhcproto::v4::MessageType;
-use muster_api::node::About;
+use muster_site::node::About;
 use muster_storage::command::DhcpClient;
 use muster_storage::model::NodeId;
 use muster_storage::state::{Grant, State};

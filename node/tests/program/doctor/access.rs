@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use muster_api::audit::propose;
 use muster_node::doctor::access::Access;
 use muster_node::doctor::{Site, judge};
 use muster_raft::Cluster;
+use muster_site::commit::propose;
 use muster_storage::Timestamp;
 use muster_storage::command::{Command, PutMode};
 use muster_storage::journal::{Act, JournalFile, Stream};

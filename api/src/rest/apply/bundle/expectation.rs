@@ -1,5 +1,6 @@
 //! Conditions inside a bundle: the field `if` of an object. If one does not hold, nothing is written.
 
+use muster_site::query::{self, Condition, Item, Reader};
 use muster_storage::access::Rights;
 use muster_storage::model::ObjectKind;
 use muster_storage::{Command, Revision};
@@ -9,7 +10,6 @@ use muster_types::{Code, Problem};
 
 use super::super::problems::{self, Sent};
 use crate::App;
-use crate::query::{self, Condition, Item, Reader};
 use crate::rest::lookup::stored;
 
 /// Checks all conditions. Returns commands that fail if one of these objects changes before the bundle is applied.

@@ -5,6 +5,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use muster_input::{Draft, PASSWORD, required};
+use muster_site::prepare::{Digests, became};
+use muster_site::query::{Condition, Item, Order, Scan};
+use muster_site::visible;
 use muster_storage::access::Rights;
 use muster_storage::model::{
     Applied, LeaseState, Listed as _, Machine, Object, ObjectKind, SetName, Subnet, Subnet6, Task,
@@ -22,9 +25,6 @@ use super::super::merged::merged;
 use super::super::sets::members;
 use super::{Prepared, steps};
 use crate::App;
-use crate::access::visible;
-use crate::prepare::{Digests, became};
-use crate::query::{Condition, Item, Order, Scan};
 use crate::rest::write::{Caller, permit, rejected};
 
 type Key = (ObjectKind, String);
@@ -144,7 +144,7 @@ impl<'a> Pruning<'a> {
             }
         }
         pruning.write(writes).map_err(|it| pruning.problem(it))?;
-        let digests = Digests::new(app);
+        let digests = Digests::new(&app.cluster);
         while let Some(((kind, key), reason)) = shared.pop() {
             let became = match pruning.leave(kind, &key, &digests) {
                 Ok(became) if became.result == Became::Unchanged => kept(kind, key, reason),

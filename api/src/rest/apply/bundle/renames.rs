@@ -7,6 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use muster_input::Draft;
+use muster_site::prepare::{self, Warning};
 use muster_storage::State;
 use muster_storage::access::Rights;
 use muster_storage::model::{ObjectKind, SetName};
@@ -17,7 +18,6 @@ use serde_json::Value;
 use super::super::problems::Sent;
 use super::Bundle;
 use super::identity::MachineMatcher;
-use crate::prepare::{self, Warning};
 use crate::rest::machines::rename::RenameRequest;
 
 /// A machine whose name in the file is not the one under which the bundle writes it.

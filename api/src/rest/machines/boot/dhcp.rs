@@ -1,13 +1,12 @@
 //! What `boot explain` says about DHCP, on which the rest of a plan depends.
 
+use muster_site::dhcp_notes::Redirect;
+use muster_site::{dhcp_notes, visible};
 use muster_storage::State;
 use muster_storage::access::Rights;
 use muster_storage::model::{ClientKey, Mac};
 use muster_types::dhcp::{DhcpNote, DhcpNoteCode};
 use muster_types::machines::BootPlan;
-
-use crate::access::visible;
-use crate::dhcp_notes::{self, Redirect};
 
 /// Adds the notes about a NIC. `heard` are those that the nodes have made about its requests.
 pub fn add_notes(

@@ -7,6 +7,8 @@ use axum::extract::State;
 use muster_render::kernel::{Line, PXELINUX_LACKS_NAMED_INITRDS, loaded};
 use muster_render::template::{self, Job, NodeView, RenderContext};
 use muster_render::{machine_token, virtual_media};
+use muster_site::node::About;
+use muster_site::{view, visible};
 use muster_storage::access::{Rights, Scope, Target, Verb};
 use muster_storage::model::{
     Arch, Bootenv, ClientKey, Mac, Machine, Medium, ObjectKind, Platform, Sha256, iso_path,
@@ -18,14 +20,13 @@ use muster_types::{Code, Problem, fields};
 use serde_json::{Map, Value, json};
 
 use super::{dhcp, nodes_of, summary};
-use crate::access::{Access, visible};
-use crate::node::About;
+use crate::access::Access;
 use crate::rest::handlers::Encoded;
 use crate::rest::lookup;
 use crate::rest::machines::boot_iso;
 use crate::rest::request::extract::Params;
 use crate::rest::write::trial;
-use crate::{App, Shared, auth, view};
+use crate::{App, Shared, auth};
 
 /// The parts of the answer that tell nothing about other objects than the machine.
 const OF_MACHINE: [&str; 11] = [

@@ -5,7 +5,9 @@ use std::time::Duration;
 
 use futures::StreamExt as _;
 use muster_bmc::{SET_COMMAND, Session};
+use muster_bmc_service::readings;
 use muster_sheet::{Entry, Fault, Network, Sheet};
+use muster_site::prepare::open_secret;
 use muster_storage::State;
 use muster_storage::access::{Rights, Scope, Target, Verb};
 use muster_storage::model::{
@@ -17,8 +19,7 @@ use serde_json::{Value, json};
 use uuid::Uuid;
 
 use super::known::Known;
-use crate::prepare::open_secret;
-use crate::{App, controllers};
+use crate::App;
 
 /// How many controllers are asked at a time, and for how long each.
 const ASKED: (usize, Duration) = (128, Duration::from_secs(90));
@@ -234,8 +235,7 @@ impl Row {
                 .to_owned());
             }
             let target = |bmc: &Bmc| {
-                controllers::target_with(&app.cluster, bmc, password.clone())
-                    .map_err(|it| it.detail)
+                readings::target_with(&app.cluster, bmc, password.clone()).map_err(|it| it.detail)
             };
             if needs_certificate {
                 bmc.certificate = target(bmc)?
@@ -390,7 +390,7 @@ impl Row {
             json!({"description": description, "profiles": self.entry.profiles, "labels": labels}),
         );
         if let Some(bmc) = &self.bmc {
-            fields["bmc"] = controllers::patch(bmc, bmc.password.as_deref());
+            fields["bmc"] = readings::patch(bmc, bmc.password.as_deref());
         }
         fields
     }
@@ -475,7 +475,7 @@ impl Row {
             .bmc
             .as_deref()
             .zip(self.expected_password.as_deref());
-        let bmc = login.map(|(bmc, password)| said(controllers::patch(bmc, Some(password))));
+        let bmc = login.map(|(bmc, password)| said(readings::patch(bmc, Some(password))));
         said(json!({
             "uuid": machine.uuid,
             "bootenv": waits.then_some(DISCOVERY),

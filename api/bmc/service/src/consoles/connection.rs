@@ -1,0 +1,190 @@
+//! Keeps the leader connected to one console, and records it.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use metrics::{counter, describe_counter, describe_gauge, gauge};
+use muster_bmc::order::Controller as _;
+use muster_bmc::{Session, Sol, Target};
+use muster_raft::Cluster;
+use muster_storage::model::{Bmc, BmcCause, BmcProblem};
+use muster_types::values::Time;
+use parking_lot::Mutex;
+use tokio::sync::{Notify, mpsc};
+use tokio::time::{Instant, sleep};
+use tokio_util::sync::CancellationToken;
+
+use super::keyboard::Keyboard;
+use super::recordings::{ConsoleId, Recordings};
+use super::ssh::SshConsole;
+use crate::readings;
+
+pub const CONNECTED: &str = "muster_serial_consoles_connected";
+const FAILURES: &str = "muster_serial_console_failures_total";
+
+/// The pause between attempts doubles from the first to the second.
+const PAUSE_MIN: Duration = Duration::from_secs(1);
+const PAUSE_MAX: Duration = Duration::from_secs(30);
+
+/// The pause after a refused login. BMCs lock a user out after a few.
+const LOGIN_PAUSE: Duration = Duration::from_secs(600);
+
+/// How many requests with keys may wait.
+const QUEUE_MAX: usize = 8;
+
+/// Describes the metrics of consoles.
+pub fn describe_metrics() {
+    describe_gauge!(CONNECTED, "Serial consoles to which this node is connected");
+    describe_counter!(
+        FAILURES,
+        "Connections to serial consoles that could not be opened, or broke"
+    );
+    gauge!(CONNECTED).set(0.0);
+    counter!(FAILURES).increment(0);
+}
+
+/// The connection to one console, through all attempts.
+pub struct Connection {
+    pub cluster: Cluster,
+    pub recordings: Arc<Mutex<Recordings>>,
+    pub id: ConsoleId,
+    /// If the machine gets another one, the connection is replaced.
+    pub bmc: Bmc,
+    pub status: Mutex<ConnectionStatus>,
+    /// Ends a pause, and lets the next attempt evict another program.
+    pub take_over: Notify,
+    pub stop: CancellationToken,
+}
+
+#[derive(Default)]
+pub struct ConnectionStatus {
+    pub keyboard: Keyboard,
+    pub problem: Option<BmcProblem>,
+    /// The connection is kept through this pause, so that opening the console again does not shorten it.
+    pub is_in_login_pause: bool,
+}
+
+impl Connection {
+    /// Runs until it is stopped.
+    pub async fn run(self: Arc<Self>) {
+        let mut evict = self.recordings.lock().is_held(self.id);
+        let mut pause = PAUSE_MIN;
+        while !self.stop.is_cancelled() {
+            let began = Instant::now();
+            let ended = self.attempt(evict).await;
+            self.status.lock().keyboard.queue = None;
+            self.recordings.lock().release(self.id);
+            let Err(problem) = ended else { return };
+            counter!(FAILURES).increment(1);
+            if began.elapsed() > PAUSE_MAX {
+                pause = PAUSE_MIN;
+            }
+            let is_refused = problem.cause == BmcCause::Login;
+            self.status.lock().problem = Some(problem);
+            self.status.lock().is_in_login_pause = is_refused;
+            let wait = if is_refused {
+                LOGIN_PAUSE
+            } else {
+                pause.mul_f64(rand::random_range(0.5..1.0))
+            };
+            evict = tokio::select! {
+                () = self.stop.cancelled() => false,
+                () = sleep(wait) => false,
+                () = self.take_over.notified(), if !is_refused => true,
+            };
+            self.status.lock().is_in_login_pause = false;
+            pause = PAUSE_MAX.min(pause * 2);
+        }
+    }
+
+    async fn attempt(&self, evict: bool) -> Result<(), BmcProblem> {
+        let target = self.checked_target().await?;
+        if self.stop.is_cancelled() {
+            return Ok(());
+        }
+        let print = |output: &[u8]| {
+            self.recordings
+                .lock()
+                .change(self.id)
+                .terminal
+                .print(output)
+        };
+        let ended = if let Some(ssh) = &self.bmc.ssh {
+            let mut first_output = Vec::new();
+            let keep = |output: &[u8]| first_output.extend_from_slice(output);
+            let mut console = SshConsole::open(&target, ssh, keep).await?;
+            let mut keys = self.begin();
+            print(&first_output);
+            self.stop
+                .run_until_cancelled(console.relay(&mut keys, print))
+                .await
+        } else {
+            let mut console = Sol::open(target, evict).await?;
+            let mut keys = self.begin();
+            let ended = self
+                .stop
+                .run_until_cancelled(console.relay(&mut keys, print))
+                .await;
+            self.status.lock().keyboard.queue = None;
+            console.close().await;
+            ended
+        };
+        ended.unwrap_or(Ok(()))
+    }
+
+    /// Checks, as a power action does, that the BMC at this address belongs to this machine.
+    async fn checked_target(&self) -> Result<Target, BmcProblem> {
+        let unusable = |detail: String| BmcProblem {
+            cause: BmcCause::Answer,
+            detail,
+        };
+        let found = self.cluster.read(|state| {
+            let machine = state.machine_with_uuid(self.id.machine);
+            let machine = machine.filter(|machine| machine.bmc.as_deref() == Some(&self.bmc))?;
+            let power = state.power_or_blank(machine.uuid);
+            Some((machine.clone(), power, state.foreign_controller(machine)))
+        });
+        let (machine, power, foreign) =
+            found.ok_or_else(|| unusable("the BMC was changed".to_owned()))?;
+        let refusal = power
+            .problem
+            .clone()
+            .filter(|problem| problem.cause == BmcCause::Login);
+        if let Some(why) = foreign.or(refusal.map(|problem| problem.detail)) {
+            return Err(unusable(why));
+        }
+        // Until a poll has stored its identity, nobody knows whether another machine has the same BMC.
+        if power.state.is_none() {
+            let why = "the BMC has not answered yet; see `muster machines power status`";
+            return Err(unusable(why.to_owned()));
+        }
+        let target = readings::target(&self.cluster, &machine)?;
+        let mut session = Session::new(target.clone());
+        let status = session.status().await;
+        session.close().await;
+        power.check_identity(&status?.identity)?;
+        Ok(target)
+    }
+
+    /// Marks the gap before this connection, and returns its keys.
+    fn begin(&self) -> mpsc::Receiver<Vec<u8>> {
+        let Time(now) = self.cluster.now().into();
+        {
+            let mut recordings = self.recordings.lock();
+            let recording = recordings.change(self.id);
+            let note = match recording.terminal.log().is_empty() {
+                true => format!("connected at {now}"),
+                false => format!("gap, output may be missing until {now}"),
+            };
+            recording.terminal.note(&note);
+            recording.is_held = true;
+        }
+        // A take-over that was not needed must not evict somebody later.
+        let _ = futures::FutureExt::now_or_never(self.take_over.notified());
+        let (queue, keys) = mpsc::channel(QUEUE_MAX);
+        let mut status = self.status.lock();
+        status.keyboard.queue = Some(queue);
+        status.problem = None;
+        keys
+    }
+}

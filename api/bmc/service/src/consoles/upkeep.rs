@@ -1,0 +1,173 @@
+//! What happens to consoles without a request: recording installs, closing, forgetting, and copying from the leader.
+
+use std::collections::HashSet;
+use std::time::Duration;
+
+use muster_storage::State;
+use muster_storage::model::{InstallPhase, NodeId};
+use tokio::time::{Instant, sleep};
+
+use super::connection::CONNECTED;
+use super::recordings::{COPIES_MAX, ConsoleId, RECORDINGS_MAX, RecordingCopy};
+use super::{ConsoleRequest, Consoles, ask_leader, ask_node};
+
+const TICK: Duration = Duration::from_secs(1);
+
+/// How long a connection outlasts its last reader, or its install. An installer prints its error after it has reported.
+const LINGER: Duration = Duration::from_secs(20);
+
+/// After this time, BMCs have dropped the sessions of a dead leader by themselves.
+const SESSION_EXPIRY: Duration = Duration::from_secs(120);
+
+/// The most installs that are recorded at once. The other connections are left for people.
+const INSTALLS_MAX: usize = 200;
+
+impl Consoles {
+    /// Never returns.
+    pub async fn run(&self) {
+        tokio::join!(self.supervise(), self.copy_from_leader(), self.catch_up());
+    }
+
+    async fn supervise(&self) {
+        let mut led_since = Instant::now();
+        loop {
+            sleep(TICK).await;
+            self.close_unneeded();
+            if self.is_in_charge() {
+                for id in self.cluster.read(recorded_installs) {
+                    // Without room it is tried again at the next tick.
+                    let _ = self.connect(id);
+                }
+            } else {
+                led_since = Instant::now();
+            }
+            let ids = Vec::from_iter(self.recordings.lock().all.keys().copied());
+            for id in ids {
+                self.note_failure(id);
+                let is_open = self.connections.lock().contains_key(&id);
+                if self.cluster.read(|state| id.is_past(state)) {
+                    self.recordings.lock().all.remove(&id);
+                } else if !is_open && led_since.elapsed() > SESSION_EXPIRY {
+                    self.recordings.lock().release(id);
+                }
+            }
+        }
+    }
+
+    fn note_failure(&self, id: ConsoleId) {
+        let phase = self
+            .cluster
+            .read(|state| state.install(id.machine).map(|install| install.phase));
+        if let Some(recording) = self.recordings.lock().all.get_mut(&id) {
+            recording.has_failed = phase == Some(InstallPhase::Failed);
+        }
+    }
+
+    fn close_unneeded(&self) {
+        let mut connected = 0_u32;
+        for (connection, needed_at) in self.all_connections() {
+            let is_current = self.cluster.read(|state| {
+                let machine = state.machine_with_uuid(connection.id.machine);
+                let bmc = machine.and_then(|machine| machine.bmc.as_deref());
+                bmc == Some(&connection.bmc) && !connection.id.is_past(state)
+            });
+            let is_needed =
+                needed_at.elapsed() < LINGER || connection.status.lock().is_in_login_pause;
+            if is_current && is_needed && self.is_in_charge() {
+                connected += u32::from(connection.status.lock().keyboard.queue.is_some());
+            } else {
+                connection.stop.cancel();
+                self.connections.lock().remove(&connection.id);
+            }
+        }
+        metrics::gauge!(CONNECTED).set(f64::from(connected));
+    }
+
+    /// After a start and after each election, fetches what this node lacks from all others. In a rolling restart the
+    /// next node stops soon, and the new leader may be one that has just started.
+    async fn catch_up(&self) {
+        let mut leader = None;
+        loop {
+            sleep(TICK / 4).await;
+            if leader == self.cluster.leader() || !self.has_bmcs() {
+                continue;
+            }
+            leader = self.cluster.leader();
+            let mut others = self
+                .cluster
+                .read(|state| Vec::from_iter(state.members().map(|member| member.id)));
+            others.retain(|node| *node != self.cluster.node_id());
+            others.sort_by_key(|node| Some(*node) != leader);
+            for node in others {
+                self.fetch_missing(node).await;
+            }
+        }
+    }
+
+    async fn fetch_missing(&self, node: NodeId) {
+        let mut known: HashSet<ConsoleId> = self.recordings.lock().all.keys().copied().collect();
+        for _ in 0..RECORDINGS_MAX / COPIES_MAX {
+            let request = ConsoleRequest::Missing {
+                known: known.clone(),
+            };
+            let copies: Vec<RecordingCopy> = ask_node(&self.cluster, node, request)
+                .await
+                .unwrap_or_default();
+            if copies.is_empty() {
+                return;
+            }
+            for copy in copies {
+                known.insert(copy.id);
+                let mut recordings = self.recordings.lock();
+                if !recordings.all.contains_key(&copy.id) {
+                    recordings.adopt(copy);
+                }
+            }
+        }
+    }
+
+    fn has_bmcs(&self) -> bool {
+        self.cluster.read(|state| state.powers().next().is_some())
+    }
+
+    async fn copy_from_leader(&self) {
+        let (mut source, mut after, mut is_behind) = (None, 0, false);
+        loop {
+            sleep(if is_behind { TICK / 4 } else { TICK }).await;
+            // Each leader has versions of its own.
+            if source != self.cluster.leader() {
+                (source, after) = (self.cluster.leader(), 0);
+            }
+            if self.cluster.is_leader() || !self.has_bmcs() {
+                continue;
+            }
+            let request = ConsoleRequest::Copies { after };
+            let Some(copies) = ask_leader::<Vec<RecordingCopy>>(&self.cluster, request).await
+            else {
+                source = None;
+                continue;
+            };
+            is_behind = copies.len() == COPIES_MAX;
+            for copy in copies {
+                after = copy.version;
+                self.recordings.lock().adopt(copy);
+            }
+        }
+    }
+}
+
+/// Installs that have begun come before those that wait.
+fn recorded_installs(state: &State) -> Vec<ConsoleId> {
+    if !state.settings().record_consoles {
+        return Vec::new();
+    }
+    let installs = state
+        .powers()
+        .filter_map(|power| state.active_install(power.machine));
+    let mut installs = Vec::from_iter(installs.filter(|install| !install.is_suspended()));
+    installs.sort_by_key(|install| (install.phase != InstallPhase::Open, install.order));
+    let first = installs.into_iter().take(INSTALLS_MAX);
+    first
+        .map(|install| ConsoleId::of(state, install.machine))
+        .collect()
+}

@@ -1,0 +1,5 @@
+//! A node's work with BMCs. The protocols are in `muster-bmc`, which knows no cluster.
+
+pub mod consoles;
+pub mod power;
+pub mod readings;

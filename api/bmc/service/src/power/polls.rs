@@ -1,0 +1,176 @@
+//! Asks each BMC for its state and its health every two minutes. Only changes are written.
+
+mod firmware;
+
+use std::collections::HashMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use metrics::counter;
+use muster_bmc::Shortcuts;
+use muster_raft::Cluster;
+use muster_storage::State;
+use muster_storage::model::{BmcCause, Machine, Reading};
+use tokio::task::JoinSet;
+use tokio::time::{Instant, sleep};
+use uuid::Uuid;
+
+use super::worker_limit::WorkerLimit;
+use crate::readings::hardware::store_health;
+use crate::readings::{self, BmcReader};
+use firmware::FirmwarePolls;
+
+const TICK: Duration = Duration::from_secs(1);
+
+/// The time between two polls of a BMC that answers.
+const EVERY: Duration = Duration::from_secs(120);
+
+/// The first and the longest pause for one that does not. It doubles each time.
+const AFTER_FAILURE: (Duration, Duration) = (Duration::from_secs(30), Duration::from_secs(1800));
+
+/// The most polls at a time, and the most that begin in one tick.
+const POLLS_MAX: (usize, usize) = (1024, 200);
+
+/// What the leader remembers of one BMC.
+struct Polled {
+    /// None while it is being asked.
+    due: Option<Instant>,
+    failures: u32,
+    shortcuts: Option<Shortcuts>,
+    /// Its last answer. This is stored when it stops answering, so that people see how old the state is.
+    answered: Option<Reading>,
+}
+
+pub async fn run(cluster: &Cluster, reader: &Arc<BmcReader>, limit: &WorkerLimit) {
+    let (mut polls, mut all) = (JoinSet::new(), HashMap::<Uuid, Polled>::new());
+    let mut firmware = FirmwarePolls::default();
+    loop {
+        sleep(TICK).await;
+        if !super::is_in_charge(cluster) {
+            (polls, all, firmware) = Default::default();
+            continue;
+        }
+        let mut readings = Vec::new();
+        let mut health_readings = Vec::new();
+        while let Some(Ok(((reading, health), shortcuts))) = polls.try_join_next() {
+            let Reading { machine, .. } = reading;
+            health_readings.push(health);
+            // The first round of polls goes without firmware, so that the power of all machines is known soon.
+            match all
+                .get(&machine)
+                .is_some_and(|polled| polled.answered.is_some())
+            {
+                true if reading.problem.is_none() => {
+                    firmware.start_if_due(cluster, reader, limit, machine)
+                }
+                true => {}
+                false => firmware.forget(machine),
+            }
+            readings.extend(
+                all.get_mut(&machine)
+                    .and_then(|it| it.took(reading, shortcuts)),
+            );
+        }
+        readings::store(cluster, readings).await;
+        store_health(cluster, health_readings).await;
+        firmware.store(cluster).await;
+        let room = POLLS_MAX.0.saturating_sub(polls.len()).min(POLLS_MAX.1);
+        for (machine, mut shortcuts) in cluster.read(|state| due(state, &mut all, room)) {
+            let (cluster, reader) = (cluster.clone(), Arc::clone(reader));
+            polls.spawn(limit.clone().run(async move {
+                (
+                    reader
+                        .read_with_health(&cluster, &machine, &mut shortcuts)
+                        .await,
+                    shortcuts,
+                )
+            }));
+        }
+    }
+}
+
+/// The machines to poll now, each with what its last poll has found out.
+fn due(
+    state: &State,
+    all: &mut HashMap<Uuid, Polled>,
+    room: usize,
+) -> Vec<(Machine, Option<Shortcuts>)> {
+    let (now, mut due) = (Instant::now(), Vec::new());
+    if all.len() > 2 * state.powers().count() {
+        all.retain(|machine, _| state.power(*machine).is_some());
+    }
+    for power in state.powers() {
+        // Machines are spread over the time by their UUIDs, so that a new leader does not ask all at once.
+        let first =
+            || EVERY.mul_f64(f64::from(power.machine.as_u128() as u16) / f64::from(u16::MAX));
+        let polled = all.entry(power.machine).or_insert_with(|| Polled {
+            due: Some(now + first()),
+            failures: 0,
+            shortcuts: None,
+            answered: None,
+        });
+        let is_new = power.state.is_none() && power.problem.is_none();
+        // More wrong passwords would lock the user out.
+        let is_refused = power
+            .problem
+            .as_ref()
+            .is_some_and(|it| it.cause == BmcCause::Login);
+        if due.len() >= room
+            || is_refused
+            || power.open_order().is_some()
+            || polled.due.is_none_or(|at| at > now && !is_new)
+        {
+            continue;
+        }
+        if is_new {
+            (polled.failures, polled.shortcuts, polled.answered) = (0, None, None);
+        }
+        if let Some(machine) = state
+            .machine_with_uuid(power.machine)
+            .filter(|it| it.bmc.is_some())
+        {
+            polled.due = None;
+            due.push((machine.clone(), polled.shortcuts.take()));
+        }
+    }
+    due
+}
+
+impl Polled {
+    /// Returns what to store. One lost or spoilt poll of a BMC that answered before is no news.
+    fn took(&mut self, reading: Reading, shortcuts: Option<Shortcuts>) -> Option<Reading> {
+        let outcome = if reading.problem.is_none() {
+            "answered"
+        } else {
+            "failed"
+        };
+        counter!(super::POLLS, "outcome" => outcome).increment(1);
+        self.shortcuts = shortcuts;
+        let Some(problem) = &reading.problem else {
+            (self.due, self.failures, self.answered) =
+                (Some(Instant::now() + EVERY), 0, Some(reading.clone()));
+            return Some(reading);
+        };
+        let may_pass = matches!(problem.cause, BmcCause::Unreachable | BmcCause::Answer);
+        let pause = AFTER_FAILURE
+            .0
+            .saturating_mul(2_u32.saturating_pow(self.failures))
+            .min(AFTER_FAILURE.1);
+        (self.due, self.failures) = (
+            Some(Instant::now() + pause),
+            self.failures.saturating_add(1),
+        );
+        match self
+            .answered
+            .clone()
+            .filter(|it| it.address == reading.address)
+        {
+            Some(_) if self.failures == 1 && may_pass => None,
+            Some(answered) => Some(Reading {
+                problem: reading.problem,
+                ..answered
+            }),
+            None => Some(reading),
+        }
+    }
+}

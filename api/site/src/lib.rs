@@ -1,0 +1,14 @@
+//! Checks what is written to a site, and shows what it has. The API and the services of a node share this; it serves no HTTP.
+
+pub mod certificates;
+pub mod cluster_error;
+pub mod commit;
+pub mod dhcp_notes;
+pub mod liveness;
+pub mod node;
+pub mod param_schemas;
+pub mod prepare;
+pub mod query;
+pub mod user_data;
+pub mod view;
+pub mod visible;

@@ -1,0 +1,35 @@
+//! Prepares objects for a write: merges them with what is stored, checks them, encrypts their secrets and warns.
+//!
+//! The checks here need a template engine, a schema validator or the keys. The state checks names, addresses and owners
+//! when it applies the write.
+
+mod applying;
+mod bootenv;
+mod changed_rules;
+mod check;
+mod content;
+mod dhcp;
+mod digests;
+mod impact;
+mod install_params;
+pub mod old_content;
+mod param_typos;
+mod ratcheting;
+mod records;
+mod seal;
+mod sets;
+mod size;
+mod steps;
+mod warnings;
+
+pub use applying::{Applying, Step, became, editable};
+pub use changed_rules::changed_rules;
+pub use check::check_all;
+pub use content::{all_deleted, unpacked};
+pub use digests::Digests;
+pub use impact::{Proposed, hurts, subnet6_asks_nodes, told_of_hurts};
+pub use param_typos::misspelt_params;
+pub use seal::{Sealing, open_headers, open_secret, reseal, resealed, sealed_for_key, sealing};
+pub use size::weight;
+pub use steps::step_warnings;
+pub use warnings::{Warning, told, warnings, warnings_for};

@@ -1,0 +1,507 @@
+//! Applies the objects of a file. Each result is merged from the file, the stored object, and what the last
+//! apply wrote.
+
+use std::sync::Arc;
+
+use muster_input::merge::{Before, Digest, Fields, changes, edited, left, merge, remembered};
+use muster_input::options::code_of;
+use muster_input::{Draft, PASSWORD, PASSWORD_HASH, required};
+use muster_storage::access::{Rights, Target, Verb};
+use muster_storage::command::PutMode;
+use muster_storage::model::{
+    Applied, AppliedBootenv, AppliedFields, LOCAL, Object, ObjectKind, Record, SetName, Settings,
+};
+use muster_storage::{Command, Revision, State};
+use muster_types::apply::{AppliedObject, Became};
+use muster_types::headers::Files;
+use muster_types::{Code, Problem};
+use serde_json::Value;
+
+use super::digests::Digests;
+use super::sets::{Versions, contested, subtract};
+use super::{Warning, bootenv, dhcp};
+use crate::{view, visible};
+
+/// Since this schema the cluster remembers what was applied.
+const REMEMBERED_SINCE: u16 = 3;
+
+/// Since this schema it also remembers the name of the file.
+const FILE_NAMES_SINCE: u16 = 6;
+
+/// How many fields of one object an answer names.
+const NAMED_MAX: usize = 100;
+
+/// Fields that name the owner of a reservation. A reservation has only one owner.
+const OWNERS: [&str; 6] = [
+    "mac",
+    "client_id",
+    "machine",
+    "uuid",
+    "circuit_id",
+    "remote_id",
+];
+
+const BOOTENV: &str = "bootenv";
+
+/// An object of a file, with the stored object.
+pub struct Applying {
+    /// What the file says.
+    file: Fields,
+    /// The name of the file, if the client has said it.
+    file_name: Option<String>,
+    /// Whether the cluster can remember that name.
+    remembers_name: bool,
+    known: Option<Arc<Record<Object>>>,
+    set: SetName,
+    last: Option<Arc<Applied>>,
+    /// What other sets have written into it.
+    others: Vec<Arc<Applied>>,
+    /// Whether the cluster remembers what is applied.
+    remembers: bool,
+    /// Whether it was read from the cluster and edited. Then it has a revision.
+    was_read: bool,
+    /// Whether the user may write only some of its fields, or the file says that it has only some.
+    is_limited: bool,
+    /// Whether the user may read its secrets.
+    reads_secrets: bool,
+    /// What the next apply must know about the bootenv of a machine.
+    bootenv: Option<AppliedBootenv>,
+    /// Whether the machine has its bootenv from an install.
+    by_install: bool,
+    /// A warning about that.
+    warning: Option<Warning>,
+}
+
+/// The result for an object, without its fields.
+pub fn became(kind: ObjectKind, key: String, result: Became) -> AppliedObject {
+    AppliedObject {
+        kind: kind.singular().to_owned(),
+        key,
+        result,
+        ..AppliedObject::default()
+    }
+}
+
+/// What to propose for an object.
+pub struct Step {
+    /// A condition that must hold. All conditions come before the writes.
+    pub guard: Option<Command>,
+    /// The write, if there is something to write.
+    pub write: Option<Command>,
+    /// The result for the object.
+    pub became: AppliedObject,
+    /// A warning about it.
+    pub warning: Option<Warning>,
+    /// What it removes that another file has set.
+    pub undoes: Option<Warning>,
+}
+
+impl Applying {
+    /// Merges the object of a file into the stored one. The second value is what to write.
+    pub fn new(
+        rights: &Rights,
+        state: &State,
+        set: &SetName,
+        draft: Draft,
+    ) -> Result<(Self, Draft), Problem> {
+        let Draft {
+            kind,
+            fields: mut file,
+            read_at,
+            is_partial,
+            ..
+        } = draft;
+        let key = match kind {
+            ObjectKind::Settings => Settings::name(),
+            kind => text(&file, kind.key_field()).unwrap_or_default().to_owned(),
+        };
+        let known = state.object(kind, &key).cloned();
+        let may = |verb| {
+            known
+                .as_ref()
+                .is_none_or(|it| rights.may(verb, &Target::object(state, &it.object)))
+        };
+        let reads_secrets = may(Verb::Secrets);
+        let is_limited = is_partial || state.has_roles() && !may(Verb::Write);
+        // Then the file is a patch. It takes nothing back, and is not remembered.
+        let last = state
+            .applied(kind, &key, set)
+            .filter(|_| !is_limited)
+            .cloned();
+        let others = state.sets_of(kind, &key).filter(|it| it.set != *set);
+        let others: Vec<_> = others.cloned().collect();
+        let mut own = last
+            .as_ref()
+            .map(|last| last.fields.clone())
+            .unwrap_or_default();
+        for other in &others {
+            subtract(&mut own, &other.fields);
+            // The other set needs an object that is complete.
+            own.retain(|name, _| !required(kind).contains(name) && name != PASSWORD_HASH);
+        }
+        let mut fields = match &known {
+            Some(record) => editable(rights, state, &record.object),
+            None => Fields::new(),
+        };
+        let names = |owner: &&str| file.get(*owner).is_some_and(|value| !value.is_null());
+        // A part of a reservation may name only one of the two ids of its switch port.
+        if kind == ObjectKind::Reservation && !is_partial && OWNERS.iter().any(names) {
+            fields.retain(|name, _| !OWNERS.contains(&name.as_str()));
+        }
+        name_options_alike(&mut file, &fields);
+        merge(&mut fields, &file, Some(&own));
+        // An edited copy is a change by hand. It must not bring its object into a set, which could then prune it.
+        let is_by_hand = is_limited
+            || read_at.is_some() && known.is_some() && last.is_none() && set.is_default();
+        let said = text(&file, BOOTENV).filter(|_| kind == ObjectKind::Machine);
+        let mut applying = Self {
+            bootenv: said.map(|said| AppliedBootenv {
+                said: said.to_owned(),
+                after: None,
+            }),
+            file,
+            file_name: None,
+            remembers_name: state.schema() >= FILE_NAMES_SINCE,
+            known,
+            set: set.clone(),
+            last,
+            others: if is_by_hand { Vec::new() } else { others },
+            remembers: state.schema() >= REMEMBERED_SINCE && !is_by_hand,
+            was_read: read_at.is_some(),
+            is_limited,
+            reads_secrets,
+            by_install: false,
+            warning: None,
+        };
+        applying.settle_machine(state, &mut fields)?;
+        applying.settle_webhook(&mut fields);
+        let mut merged = Draft::of_fields(kind, fields)?;
+        merged.read_at = read_at;
+        Ok((applying, merged))
+    }
+
+    /// Whether other sets have the object, and this one does not.
+    pub fn is_only_of_other_sets(&self) -> bool {
+        self.last.is_none() && !self.others.is_empty()
+    }
+
+    /// Says which file the object comes from.
+    pub fn comes_from(&mut self, file_name: Option<&str>) {
+        self.file_name = file_name.map(str::to_owned);
+    }
+
+    /// The name of the file for the next apply. An edited copy does not take the place of the site file.
+    fn remembered_name(&self) -> Option<String> {
+        if self.was_read {
+            return self.last.as_ref()?.file.clone();
+        }
+        let name = self.file_name.clone();
+        name.filter(|name| self.remembers_name && name != Files::NAMELESS)
+    }
+
+    /// Says which of the fields that are taken back another file of this set has set. If the name of the last file is
+    /// not known, it counts as another one if the two have no field in common.
+    fn undoes(&self, taken_back: &[String]) -> Option<String> {
+        let last = self.last.as_deref().filter(|_| !self.was_read)?;
+        let name = self.file_name.as_ref()?;
+        let other = match &last.file {
+            Some(other) if other != name => format!("file `{other}`"),
+            None if !last.fields.keys().any(|it| self.file.contains_key(it)) => {
+                "an earlier file".to_owned()
+            }
+            _ => return None,
+        };
+        let was_set = |path: &&str| {
+            let field = path.split('.').next().unwrap_or_default();
+            last.fields.contains_key(field)
+        };
+        let removed = Vec::from_iter(taken_back.iter().map(String::as_str).filter(was_set));
+        (!removed.is_empty()).then(|| {
+            format!(
+                "this removes {}, which {other} has set; to keep both, put them into one file, or give each file \
+                 its own set with `muster apply --set NAME`",
+                removed.join(", ")
+            )
+        })
+    }
+
+    /// An existing machine keeps what a file cannot change: its UUID, and a bootenv from an install.
+    fn settle_machine(&mut self, state: &State, fields: &mut Fields) -> Result<(), Problem> {
+        let Some(Object::Machine(machine)) = self.known.as_deref().map(|known| &known.object)
+        else {
+            return Ok(());
+        };
+        // It never changes, even if the file no longer has it.
+        let uuid = || machine.uuid.to_string().into();
+        fields.entry("uuid").or_insert_with(uuid);
+        // A value that is not a string is refused later.
+        let Some(meant) = fields.get(BOOTENV).map_or(Some(LOCAL), Value::as_str) else {
+            return Ok(());
+        };
+        let last = self.last.as_deref();
+        let settled = bootenv::settle(state, machine, meant, last)?;
+        // An edited copy in which the bootenv is unchanged makes no statement about it.
+        let is_copied = |said: &AppliedBootenv| self.was_read && said.said == machine.bootenv;
+        let said = match self.bootenv.take() {
+            Some(said) if is_copied(&said) => last.and_then(|last| last.bootenv.clone()),
+            said => said,
+        };
+        self.bootenv =
+            said.map(|it| bootenv::remembered(state, machine, &it.said, &settled.bootenv));
+        self.by_install = settled.by_install;
+        self.warning = settled.warning;
+        fields.insert(BOOTENV.to_owned(), settled.bootenv.into());
+        Ok(())
+    }
+
+    /// An existing webhook keeps its URL if the file has it as a reader sees it, without its path.
+    fn settle_webhook(&self, fields: &mut Fields) {
+        if let Some(Object::Webhook(webhook)) = self.known.as_deref().map(|known| &known.object)
+            && text(fields, "url") == Some(visible::url_without_path(&webhook.url).as_str())
+        {
+            fields.insert("url".to_owned(), webhook.url.clone().into());
+        }
+    }
+
+    /// A problem for each field to which another set gives a different value.
+    pub fn conflicts(&self, object: &Object, digests: &Digests) -> Vec<Problem> {
+        let Some(known) = self.known.as_deref().filter(|_| !self.others.is_empty()) else {
+            return Vec::new();
+        };
+        let stored = digests.look_into(&known.object);
+        let mut written = match self.reads_secrets {
+            true => digests.look_into(object),
+            false => digests.look_into_change(&known.object, object),
+        };
+        if let Some(bootenv) = self.bootenv.as_ref().filter(|_| !self.was_read) {
+            // An install may have changed it.
+            written.insert(BOOTENV.to_owned(), bootenv.said.clone().into());
+        }
+        let versions = Versions {
+            // An edited copy names all fields, but only those count that were changed.
+            file: Some(&self.file).filter(|_| !self.was_read),
+            stored: Some(&stored),
+            written: Some(&written),
+        };
+        let mut problems = Vec::new();
+        for other in &self.others {
+            let digest = digests.of(other.kind, &other.key, other.digested_by);
+            let digest = digest.as_ref().map(|digest| digest as Digest<'_>);
+            let (own, theirs) = (&self.set, &other.set);
+            for field in contested(&other.fields, digest, versions, "") {
+                let field = if field == PASSWORD_HASH {
+                    PASSWORD
+                } else {
+                    &field
+                };
+                let detail = format!(
+                    "{field}: set `{own}` and set `{theirs}` give this field different values; remove it from \
+                     one of them, or run `muster sets forget {theirs}` if that set is no longer used"
+                );
+                let sets = [own.to_string(), theirs.to_string()];
+                problems.push(Problem::of_field(Code::Conflict, field, detail).with("sets", sets));
+            }
+        }
+        problems
+    }
+
+    /// What to propose, now that the object is checked and its secrets are encrypted.
+    pub fn step(self, object: Object, digests: &Digests) -> Step {
+        let (kind, key) = (object.kind(), object.key());
+        let written = digests.look_into(&object);
+        let became = self.became(&object, &written, digests);
+        let read = self.known.as_ref();
+        let read = read.map_or_else(Revision::default, |record| record.revision);
+        let stays = became.result == Became::Unchanged;
+        // Said once, because most sites mean it so.
+        let told_before = self
+            .known
+            .as_ref()
+            .and_then(|it| dhcp::withheld(&it.object));
+        let withheld = dhcp::withheld(&object).filter(|text| Some(text) != told_before.as_ref());
+        let warning = self.warning.clone().or(withheld.map(|text| Warning {
+            kind,
+            key: key.clone(),
+            text,
+        }));
+        let undoes = self.undoes(&became.taken_back).map(|text| Warning {
+            kind,
+            key: key.clone(),
+            text,
+        });
+        let (mut guard, mut write) = (None, None);
+        if self.remembers {
+            let digested_by = digests.newest();
+            let fields = self.remembered(kind, &key, written, digests);
+            let file = self.remembered_name();
+            let is_known = match self.last.as_deref() {
+                // Another name of the file is no reason to write.
+                Some(last) => last.fields == fields && last.bootenv == self.bootenv,
+                None => self.was_read && fields.is_empty(),
+            };
+            // If others change an unchanged object meanwhile, their change counts as later than this apply.
+            write = (!stays || !is_known).then_some(Command::Apply {
+                object,
+                read,
+                digested_by,
+                fields,
+                bootenv: self.bootenv,
+                set: self.set,
+                file,
+            });
+        } else if self.known.is_none() {
+            let mode = PutMode::Create;
+            write = Some(Command::Put { object, mode });
+        } else if !stays {
+            guard = Some(Command::Expect {
+                kind,
+                key,
+                revision: read,
+            });
+            let mode = PutMode::Apply;
+            write = Some(Command::Put { object, mode });
+        }
+        Step {
+            guard,
+            write,
+            became,
+            warning,
+            undoes,
+        }
+    }
+
+    fn became(&self, object: &Object, written: &Fields, digests: &Digests) -> AppliedObject {
+        let (kind, key) = (object.kind(), object.key());
+        let mut became = became(kind, key, Became::Created);
+        let Some(known) = self.known.as_deref().map(|record| &record.object) else {
+            return became;
+        };
+        became.result = match known == object {
+            true => Became::Unchanged,
+            false => Became::Changed,
+        };
+        let blank = digests.look_into_blank(kind);
+        let digest = self.last.as_deref().and_then(|last| {
+            let digest = digests.of(kind, &became.key, last.digested_by)?;
+            Some((&last.fields, digest))
+        });
+        if became.result == Became::Changed {
+            let before = Before {
+                file: &self.file,
+                last: digest.as_ref().map(|(fields, _)| *fields),
+                blank: &blank,
+                digest: &|path, value| digest.as_ref().map_or(0, |(_, digest)| digest(path, value)),
+            };
+            for change in changes(
+                &digests.look_into(known),
+                &digests.look_into_change(known, object),
+                &before,
+            ) {
+                if change.over_others && !(self.by_install && change.field == BOOTENV) {
+                    became.over.push(change.field.clone());
+                }
+                if change.taken_back {
+                    became.taken_back.push(change.field.clone());
+                }
+                became.fields.push(change.field);
+            }
+        }
+        if !self.is_limited && (self.last.is_none() && self.others.is_empty() || self.was_read) {
+            let usual = match kind {
+                ObjectKind::Settings => {
+                    digests.look_into(&Object::Settings(Box::new(Settings::with_roles())))
+                }
+                _ => blank,
+            };
+            became.left = left(written, &self.file, &usual);
+            // Nobody keeps these in a file.
+            became.left.retain(|name| {
+                name != PASSWORD_HASH && name != "owner" && !name.starts_with("identity.")
+            });
+        }
+        for names in [
+            &mut became.fields,
+            &mut became.over,
+            &mut became.taken_back,
+            &mut became.left,
+        ] {
+            names.truncate(NAMED_MAX);
+            // The name of the field as people write it.
+            for name in names.iter_mut().filter(|name| *name == "password_hash") {
+                "password".clone_into(name);
+            }
+        }
+        became
+    }
+
+    /// What the next apply must know about this one.
+    fn remembered(
+        &self,
+        kind: ObjectKind,
+        key: &str,
+        mut written: Fields,
+        digests: &Digests,
+    ) -> AppliedFields {
+        if let Some(bootenv) = &self.bootenv {
+            // An install may have changed it.
+            written.insert(BOOTENV.to_owned(), bootenv.said.clone().into());
+        }
+        let mut file = self.file.clone();
+        file.remove(kind.key_field());
+        let named = match digests.of(kind, key, digests.newest()) {
+            Some(digest) => remembered(&file, &written, &digest),
+            None => remembered(&file, &written, &|_, _| 0),
+        };
+        match self.known.as_deref().filter(|_| self.was_read) {
+            Some(known) => {
+                let last = self.last.as_deref();
+                let by_same = last.is_some_and(|last| last.digested_by == digests.newest());
+                let last = last.map(|last| &last.fields);
+                let known = digests.look_into(&known.object);
+                edited(named, last, by_same, &known, &written)
+            }
+            None => named,
+        }
+    }
+}
+
+/// The fields of a stored object that changes are merged into. A hidden machine is given by its UUID.
+pub fn editable(rights: &Rights, state: &State, object: &Object) -> Fields {
+    let mut fields = view::public_fields(state, object);
+    if let Object::Reservation(reservation) = object
+        && let Some(machine) = reservation
+            .machine
+            .and_then(|uuid| state.machine_with_uuid(uuid))
+        && !rights.sees(&Target::machine(machine))
+    {
+        fields.insert("machine".to_owned(), machine.uuid.to_string().into());
+    }
+    fields
+}
+
+/// Gives the options of a file the same names as the stored ones. An option by number and by name is the same.
+fn name_options_alike(file: &mut Fields, known: &Fields) {
+    if let (Some(Value::Object(file)), Some(Value::Object(known))) =
+        (file.get_mut("dhcp"), known.get("dhcp"))
+    {
+        name_options_alike(file, known);
+    }
+    let known = known.get("options").and_then(Value::as_object);
+    let file = file.get_mut("options").and_then(Value::as_object_mut);
+    let Some((known, file)) = known.zip(file) else {
+        return;
+    };
+    for name in known.keys().filter(|name| code_of(name).is_ok()) {
+        let same = |other: &&String| code_of(other) == code_of(name);
+        if !file.contains_key(name)
+            && let Some(other) = file.keys().find(same).cloned()
+            && let Some(value) = file.remove(&other)
+        {
+            file.insert(name.clone(), value);
+        }
+    }
+}
+
+fn text<'a>(fields: &'a Fields, name: &str) -> Option<&'a str> {
+    fields.get(name)?.as_str()
+}

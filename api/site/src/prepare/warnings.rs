@@ -1,0 +1,289 @@
+//! Warnings about objects that are accepted, but probably not what somebody meant.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+
+use muster_input::outdated_advice;
+use muster_storage::State;
+use muster_storage::access::{Rights, Target, Verb};
+use muster_storage::model::{LOCAL, Object, ObjectKind, Reference, Settings, Webhook};
+use muster_types::fields;
+
+use super::param_typos::ParamTypos;
+use super::size::too_large;
+use super::{changed_rules, dhcp, install_params, ratcheting, records, steps};
+use crate::visible;
+
+/// How many warnings one answer includes.
+const TOLD_MAX: usize = 100;
+
+/// How many spellings of a name are followed at a time. So many similar names cannot make a write slow.
+const SPELLINGS_MAX: usize = 8;
+
+/// A warning about an object that was written.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Warning {
+    /// Kind of the object.
+    pub kind: ObjectKind,
+    /// Its key.
+    pub key: String,
+    /// The warning.
+    pub text: String,
+}
+
+impl fmt::Display for Warning {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} `{}`: {}", self.kind, self.key, self.text)
+    }
+}
+
+/// Returns warnings about an object in `state`.
+type Rule = fn(&State, &Object) -> Vec<String>;
+
+/// Rules that look at one object. To add a rule, add it here: then both writes and the doctor report what it
+/// finds.
+const RULES: &[Rule] = &[
+    ratcheting::warnings,
+    install_params::warnings,
+    dhcp::warnings,
+    steps::warnings,
+    is_too_large,
+    is_outdated,
+];
+
+/// As [`RULES`], but their warnings tell of other objects or of leases.
+const SITE_RULES: &[Rule] = &[
+    dhcp::behind_proxy,
+    dhcp::clashes,
+    dhcp::unknown_classes,
+    has_unused_reservation,
+    has_unfit_media,
+];
+
+/// Similar names for names that do not exist. Cached, because many objects may use the same wrong name.
+type Meant = BTreeMap<(ObjectKind, String), Option<String>>;
+
+/// Warnings about these objects of `state`: those that were just written, or all.
+pub fn warnings<'a>(state: &State, objects: impl IntoIterator<Item = &'a Object>) -> Vec<Warning> {
+    warnings_for(&Rights::of_root(), state, objects)
+}
+
+/// Those [`warnings`] that tell a user nothing hidden.
+pub fn warnings_for<'a>(
+    rights: &Rights,
+    state: &State,
+    objects: impl IntoIterator<Item = &'a Object>,
+) -> Vec<Warning> {
+    let site_rules = if visible::site(rights) {
+        SITE_RULES
+    } else {
+        &[]
+    };
+    let reads_names = visible::site(rights) && visible::all(rights, ObjectKind::Zone);
+    let mut meant = Meant::new();
+    let mut typos = ParamTypos::new(rights, state);
+    let reads_steps =
+        visible::all(rights, ObjectKind::Task) && visible::all(rights, ObjectKind::Workflow);
+    let of_one = |object: &Object| {
+        let mut texts = names_nothing(rights, state, object, &mut meant);
+        texts.extend(stops_webhooks(rights, state, object));
+        texts.extend(differs_in_case(rights, state, object));
+        texts.extend(typos.of_object(object));
+        if let Object::Machine(machine) = object
+            && visible::field(rights, &Target::machine(machine), fields::IN_USE)
+        {
+            texts.extend(state.pending_loss_of_purpose(machine));
+        }
+        if reads_steps {
+            texts.extend(changed_rules::warnings(state, object));
+        }
+        if reads_names {
+            texts.extend(state.name_warnings(object));
+            texts.extend(records::warnings(state, object));
+        }
+        texts.extend(
+            RULES
+                .iter()
+                .chain(site_rules)
+                .flat_map(|rule| rule(state, object)),
+        );
+        // Several fields may name the same thing.
+        let mut told = BTreeSet::new();
+        texts.retain(|text| told.insert(text.clone()));
+        let warning = |text| Warning {
+            kind: object.kind(),
+            key: object.key(),
+            text,
+        };
+        texts.into_iter().map(warning).collect::<Vec<_>>()
+    };
+    let is_readable = |object: &&Object| rights.may(Verb::Read, &Target::object(state, object));
+    objects
+        .into_iter()
+        .filter(is_readable)
+        .flat_map(of_one)
+        .collect()
+}
+
+fn stops_webhooks(rights: &Rights, state: &State, object: &Object) -> Option<String> {
+    let Object::User(user) = object else {
+        return None;
+    };
+    let own = state
+        .all::<Webhook>()
+        .filter(|it| user.disabled && it.owner == user.name);
+    let names = own.map(
+        |it| match rights.sees(&Target::named(ObjectKind::Webhook, &*it.name)) {
+            true => format!("`{}`", it.name),
+            false => "one that you may not read".to_owned(),
+        },
+    );
+    let names = Some(Vec::from_iter(names).join(", ")).filter(|it| !it.is_empty())?;
+    Some(format!(
+        "while it is disabled, its webhooks send nothing: {names}; to let one go on, run `muster webhooks patch NAME -p 'owner: USER'`"
+    ))
+}
+
+/// Of two objects whose names differ only in letter case, the newer one gets the warning.
+fn differs_in_case(rights: &Rights, state: &State, object: &Object) -> Option<String> {
+    let (kind, name) = (object.kind(), object.key());
+    if kind.key_field() != "name" {
+        return None;
+    }
+    let spellings = other_spellings(state, kind, &name);
+    let mut others = spellings.iter().filter_map(|it| state.object(kind, it));
+    let older = others.find(|other| {
+        let own = state.object(kind, &name);
+        own.is_none_or(|own| (other.created_at, other.revision) <= (own.created_at, own.revision))
+            && rights.sees(&Target::object(state, &other.object))
+    })?;
+    Some(format!(
+        "name: it differs from {kind} `{}` only in letter case; if you meant that one, delete this one",
+        older.object.key()
+    ))
+}
+
+/// The other spellings of `name` with which keys of a kind begin. Keys are sorted, so this takes a few lookups for each
+/// letter, and does not read all objects.
+fn other_spellings(state: &State, kind: ObjectKind, name: &str) -> Vec<String> {
+    let begins_a_key = |start: &String| {
+        let next = state.objects_after(kind, Some(start)).next();
+        next.is_some_and(|it| it.object.key().starts_with(start.as_str()))
+            || state.object(kind, start).is_some()
+    };
+    let (mut own, mut others) = (String::new(), Vec::<String>::new());
+    for letter in name.chars() {
+        let mut longer = Vec::from_iter(others.iter().map(|start| format!("{start}{letter}")));
+        let cases = [letter.to_ascii_lowercase(), letter.to_ascii_uppercase()];
+        if let Some(other) = cases.into_iter().find(|it| *it != letter) {
+            longer.extend(
+                others
+                    .iter()
+                    .chain([&own])
+                    .map(|start| format!("{start}{other}")),
+            );
+        }
+        others = longer
+            .into_iter()
+            .filter(begins_a_key)
+            .take(SPELLINGS_MAX)
+            .collect();
+        own.push(letter);
+    }
+    others
+}
+
+fn is_outdated(_: &State, object: &Object) -> Vec<String> {
+    let Object::Medium(medium) = object else {
+        return Vec::new();
+    };
+    let reasons = medium.outdated.iter();
+    reasons
+        .map(|why| format!("it {}", outdated_advice(medium, why)))
+        .collect()
+}
+
+/// Warnings for an answer: the first ones, and how many more there are.
+pub fn told(warnings: &[Warning]) -> Vec<String> {
+    let texts = warnings.iter().take(TOLD_MAX).map(ToString::to_string);
+    let more = warnings.len().saturating_sub(TOLD_MAX);
+    let more = (more > 0).then(|| format!("{more} more warnings; run `muster doctor` to see them"));
+    texts.chain(more).collect()
+}
+
+fn names_nothing(
+    rights: &Rights,
+    state: &State,
+    object: &Object,
+    meant: &mut Meant,
+) -> Vec<String> {
+    let missing = state.missing(object.references());
+    let missing = missing.filter(|it| rights.sees(&Target::named(it.kind, &*it.key)));
+    let mut told = BTreeSet::new();
+    let missing = missing.filter(|it| told.insert((it.kind, it.key.to_string())));
+    let texts = missing.map(|named| {
+        let name = (named.kind, named.key.to_string());
+        let near = meant
+            .entry(name)
+            .or_insert_with(|| nearest(rights, state, &named));
+        match near {
+            Some(near) => format!("{named}; did you mean `{near}`?"),
+            None => named.to_string(),
+        }
+    });
+    texts.collect()
+}
+
+/// The reservation still decides about the machine's address in lists and DNS, because its OS may have it as a static one.
+fn has_unused_reservation(state: &State, object: &Object) -> Vec<String> {
+    let Object::Machine(machine) = object else {
+        return Vec::new();
+    };
+    let taken: Vec<_> = state
+        .external_leases(machine)
+        .map(|lease| lease.address)
+        .collect();
+    let Some(first) = taken.first() else {
+        return Vec::new();
+    };
+    let unused = state
+        .kept_for(machine)
+        .filter(|address| state.is_proxied(*address) && !taken.contains(address));
+    let warning = |address| {
+        format!(
+            "it has taken {first} from another DHCP server, but its reservation says {address}; reserve that address on \
+             the other server too, or run `muster reservations delete {address}`"
+        )
+    };
+    unused.map(warning).collect()
+}
+
+fn has_unfit_media(state: &State, object: &Object) -> Vec<String> {
+    match object {
+        Object::Machine(machine) => state.unfit_media(machine),
+        _ => Vec::new(),
+    }
+}
+
+/// An object may be too large if it was written before there was a limit.
+fn is_too_large(_: &State, object: &Object) -> Vec<String> {
+    let found = too_large(object).into_iter();
+    found
+        .map(|(field, text)| format!("{field}: {text}"))
+        .collect()
+}
+
+/// The existing key that is most similar to a missing one, if there is a similar one.
+fn nearest(rights: &Rights, state: &State, named: &Reference<'_>) -> Option<String> {
+    if named.kind == ObjectKind::Machine {
+        return None;
+    }
+    let built_in = match named.kind {
+        ObjectKind::Bootenv => vec![LOCAL.to_owned(), Settings::hold()],
+        _ => Vec::new(),
+    };
+    let known = state.objects_after(named.kind, None);
+    let known = known.filter(|record| rights.sees(&Target::object(state, &record.object)));
+    let known = known.map(|record| record.object.key()).chain(built_in);
+    muster_types::nearest::nearest(&named.key, known)
+}

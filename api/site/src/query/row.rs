@@ -1,0 +1,404 @@
+//! Reads the fields of an item. Most are in its record, and can be read after the state is unlocked. The others,
+//! such as its install, are taken from the state first, and only if a query asks for them.
+
+use std::cell::OnceCell;
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use muster_raft::{Cluster, Placement};
+use muster_storage::State;
+use muster_storage::access::{Rights, Scope, Target, Verb};
+use muster_storage::model::{HIDDEN, Lease, Machine, Object, ObjectKind, Record};
+use muster_types::fields::{self, lookup, splits};
+use muster_types::liveness::AGENT;
+use muster_types::resource::Resource;
+use muster_types::values::to_json;
+use serde_json::{Map, Value};
+
+use super::condition::Condition;
+use super::field::Field;
+use crate::liveness::AgentLiveness;
+use crate::view::{self, Checks};
+use crate::visible;
+
+/// One entry of a list.
+#[derive(Clone, Debug)]
+pub enum Item {
+    /// An object.
+    Object(Arc<Record<Object>>),
+    /// A lease.
+    Lease(Arc<Record<Lease>>),
+    /// A node, by its name and as the API shows it.
+    Node(Arc<(String, Value)>),
+}
+
+impl Item {
+    /// What rights are asked about.
+    pub fn target<'a>(&'a self, state: &'a State) -> Target<'a> {
+        match self {
+            Self::Object(record) => Target::object(state, &record.object),
+            Self::Lease(record) => Target::lease(state, &record.object),
+            Self::Node(_) => Target::all(Scope::Cluster),
+        }
+    }
+
+    /// Its key.
+    pub fn key(&self) -> String {
+        match self {
+            Self::Object(record) => record.object.key(),
+            Self::Lease(record) => record.object.address.to_string(),
+            Self::Node(node) => node.0.clone(),
+        }
+    }
+}
+
+impl Field {
+    /// Whether its value depends on more than the record of the item.
+    pub fn needs_state(&self, resource: Resource) -> bool {
+        matches!(
+            (resource, self.split().0),
+            (
+                Resource::Objects(_),
+                "available"
+                    | "problems"
+                    | fields::OWNED_BY
+                    | "holders"
+                    | "missing"
+                    | "total_bytes"
+                    | "uploaded_at"
+                    | "robot"
+                    | "valid_for"
+                    | "valid_until"
+                    | "machine"
+            ) | (
+                Resource::MACHINES,
+                "install"
+                    | "locked"
+                    | fields::CLAIM
+                    | "address"
+                    | fields::ADDRESSES6
+                    | "phase"
+                    | "last_seen"
+                    | fields::POWER
+                    | fields::HEALTH
+                    | fields::FIRMWARE
+                    | fields::HARDWARE
+                    | fields::IN_USE
+                    | fields::BOOTENV_BY_JOB
+                    | AGENT
+            ) | (Resource::Leases, "machine" | "node")
+                | (
+                    Resource::Objects(ObjectKind::User),
+                    "roles" | "effective_roles" | "roles_from"
+                )
+        )
+    }
+}
+
+/// An item, with those of its fields that were taken from the state.
+pub(super) struct Row {
+    pub item: Item,
+    joined: Map<String, Value>,
+    /// Whether only `joined` is read, because the record may have hidden fields.
+    is_partial: bool,
+}
+
+/// Reads items of one resource, as far as a user may read them.
+pub struct Reader {
+    rights: Rights,
+    /// Whether all items and all their fields may be read.
+    reads_all: bool,
+    checks: Checks,
+    placement: Placement,
+    /// The fields to take from the state.
+    joined: BTreeSet<String>,
+    /// What the nodes have heard of agents, once they were asked.
+    hearing: Option<AgentLiveness>,
+}
+
+impl Reader {
+    /// A reader for these fields.
+    pub fn new<'a>(
+        rights: &Rights,
+        cluster: &Cluster,
+        resource: Resource,
+        fields: impl IntoIterator<Item = &'a Field>,
+    ) -> Self {
+        let joined = fields.into_iter().filter(|it| it.needs_state(resource));
+        let kind = match resource {
+            Resource::Objects(kind) => kind,
+            // Like users, they have nothing to check.
+            Resource::Leases | Resource::Nodes => ObjectKind::User,
+        };
+        Self {
+            rights: rights.clone(),
+            reads_all: visible::all(rights, resource.scope())
+                && visible::reads_url(rights, &Target::all(resource.scope())),
+            checks: Checks::of(cluster, kind),
+            placement: view::placement(cluster, kind),
+            joined: joined.map(|it| it.split().0.to_owned()).collect(),
+            hearing: None,
+        }
+    }
+
+    /// Asks the nodes about the agent of one item, or about all, if a field needs that. It asks only once.
+    pub async fn hear_agents(&mut self, cluster: &Cluster, only: Option<&Item>) {
+        if self.hearing.is_some() || !self.joined.contains(AGENT) {
+            return;
+        }
+        let machine = match only {
+            Some(Item::Object(record)) => match &record.object {
+                Object::Machine(machine) => Some(machine.uuid),
+                _ => None,
+            },
+            _ => None,
+        };
+        self.hearing = Some(AgentLiveness::gather(cluster, machine).await);
+    }
+
+    pub(super) fn needs_state(&self) -> bool {
+        !self.joined.is_empty() || !self.reads_all
+    }
+
+    /// The whole item, as the API shows it. Null if it is hidden.
+    pub fn show(&self, state: &State, item: &Item) -> Value {
+        let shown = match item {
+            Item::Object(record) => {
+                let shown = view::object(state, &self.checks, record);
+                let shown = view::placed(state, shown, &record.object, &self.placement);
+                visible::object(&self.rights, state, &record.object, shown)
+            }
+            Item::Lease(record) => {
+                visible::lease(&self.rights, state, record).map(|it| to_json(&it))
+            }
+            Item::Node(node) => self.reads_all.then(|| node.1.clone()),
+        };
+        shown.unwrap_or_default()
+    }
+
+    /// As [`Reader::show`], as JSON text. A lease takes a shorter way.
+    pub fn text(&self, state: &State, item: &Item) -> String {
+        let text = match item {
+            Item::Lease(record) => {
+                serde_json::to_string(&visible::lease(&self.rights, state, record))
+            }
+            _ => serde_json::to_string(&self.show(state, item)),
+        };
+        text.unwrap_or_else(|_| "null".to_owned())
+    }
+
+    /// Only some fields of an item, each under its whole name. Hidden ones are null.
+    pub fn pick<'a>(
+        &self,
+        state: &State,
+        item: &Item,
+        fields: impl IntoIterator<Item = &'a Field>,
+    ) -> Value {
+        let row = self.row(state, item.clone());
+        let value_of = row.values();
+        let picked = fields.into_iter();
+        picked
+            .map(|field| (field.path.clone(), value_of(field)))
+            .collect()
+    }
+
+    /// Whether an item meets a condition. It does not if the item or a field of the condition is hidden.
+    pub fn matches(&self, cluster: &Cluster, item: &Item, condition: &Condition) -> bool {
+        let row = cluster.read(|state| self.comparable(state, item.clone(), &condition.fields()));
+        row.is_some_and(|row| condition.holds(&row.values()))
+    }
+
+    /// The row to compare these fields of an item. None if the item or one of the fields is hidden.
+    pub(super) fn comparable(&self, state: &State, item: Item, fields: &[&Field]) -> Option<Row> {
+        let is_readable = self.reads_all || {
+            let target = item.target(state);
+            self.rights.sees(&target)
+                && fields
+                    .iter()
+                    .all(|it| it.is_readable(&self.rights, &target))
+        };
+        is_readable.then(|| match fields {
+            [] => Row {
+                item,
+                joined: Map::new(),
+                is_partial: true,
+            },
+            _ => self.row(state, item),
+        })
+    }
+
+    fn row(&self, state: &State, item: Item) -> Row {
+        let is_partial = !self.reads_all && {
+            let target = item.target(state);
+            !self.rights.may(Verb::Read, &target) || !visible::reads_url(&self.rights, &target)
+        };
+        let whole = OnceCell::new();
+        let whole = || whole.get_or_init(|| self.show(state, &item));
+        let shown = is_partial.then(whole).and_then(Value::as_object);
+        let mut joined = shown.cloned().unwrap_or_default();
+        for name in &self.joined {
+            let quick = match &item {
+                _ if is_partial && !visible::field(&self.rights, &item.target(state), name) => {
+                    continue;
+                }
+                Item::Object(record) => self.of_object(state, &record.object, name),
+                Item::Lease(record) if visible::all(&self.rights, Scope::MACHINES) => {
+                    view::lease_owner(state, &record.object, name)
+                }
+                Item::Lease(_) | Item::Node(_) => None,
+            };
+            joined.insert(name.clone(), quick.unwrap_or_else(|| lookup(whole(), name)));
+        }
+        Row {
+            item,
+            joined,
+            is_partial,
+        }
+    }
+
+    fn of_object(&self, state: &State, object: &Object, name: &str) -> Option<Value> {
+        match (object, name) {
+            (Object::Certificate(_), _) => None,
+            (_, "available") => Some(
+                view::problems(state, &self.checks, object)
+                    .is_empty()
+                    .into(),
+            ),
+            // Who searches for a role wants everybody who has it.
+            (Object::User(user), "roles" | "effective_roles") => view::of_user(state, user)
+                .effective_roles
+                .map(Value::from)
+                .or_else(|| user.roles.clone().map(Value::from)),
+            (Object::Machine(machine), AGENT) => {
+                let agent = self.hearing.as_ref().map(|it| it.agent(state, machine));
+                Some(to_json(&agent.filter(|it| it.state.is_some())))
+            }
+            (Object::Machine(machine), _) => of_machine(state, machine, name),
+            _ => None,
+        }
+    }
+}
+
+fn of_machine(state: &State, machine: &Machine, name: &str) -> Option<Value> {
+    let uuid = machine.uuid;
+    let leases = || {
+        state
+            .leases_on_cards(machine)
+            .filter_map(|it| state.lease(it.address))
+    };
+    let value = match name {
+        "install" => state
+            .install(uuid)
+            .map(|it| to_json(&view::install(state, it))),
+        fields::POWER => state
+            .power(uuid)
+            .filter(|_| machine.bmc.is_some())
+            .map(|it| to_json(&view::power(state, it))),
+        fields::HEALTH | fields::FIRMWARE if machine.bmc.is_none() => None,
+        fields::HEALTH => Some(to_json(&view::health(state, &state.hardware_health(uuid)))),
+        fields::FIRMWARE => Some(to_json(&view::firmware(
+            state,
+            &state.hardware_health(uuid),
+        ))),
+        fields::HARDWARE => state
+            .inventory(uuid)
+            .map(|it| to_json(&view::inventory(it))),
+        "locked" => state.lock(uuid).map(|it| to_json(&view::lock(state, it))),
+        fields::CLAIM => state
+            .pooled(uuid)
+            .map(|it| to_json(&view::pooled(state, it))),
+        fields::IN_USE => Some(
+            state
+                .uses_of(machine)
+                .iter()
+                .map(ToString::to_string)
+                .collect(),
+        ),
+        fields::BOOTENV_BY_JOB => Some(state.has_bootenv_by_job(machine).into()),
+        "phase" => state
+            .install(uuid)
+            .and_then(|install| match install.is_suspended() {
+                true => Some("suspended".into()),
+                false => serde_json::to_value(install.phase).ok(),
+            }),
+        "address" => state
+            .address_of_machine(machine, state.time())
+            .map(|it| it.to_string().into()),
+        fields::ADDRESSES6 => Some(view::addresses6(state, machine).into()),
+        "last_seen" => {
+            let facts = state.timeline(uuid).into_iter().flat_map(|it| &it.facts);
+            let seen = facts
+                .filter(|it| it.node.is_some())
+                .map(|it| it.until.unwrap_or(it.at));
+            seen.chain(leases().map(|it| it.updated_at))
+                .max()
+                .map(view::time)
+        }
+        _ => return None,
+    };
+    Some(value.unwrap_or_default())
+}
+
+impl Row {
+    /// Gives the value of each field. The whole record is turned into JSON only if that is needed, and only once.
+    pub fn values(&self) -> impl Fn(&Field) -> Value {
+        let whole = OnceCell::new();
+        move |field| {
+            let (top, rest) = field.split();
+            if let Some(joined) = self.joined.get(top) {
+                return lookup(joined, rest);
+            }
+            if self.is_partial {
+                return Value::Null;
+            }
+            let in_whole = |make: &dyn Fn() -> Value| lookup(whole.get_or_init(make), &field.path);
+            match &self.item {
+                Item::Object(record) => common(record, top, rest)
+                    .unwrap_or_else(|| in_whole(&|| view::stored_object(record))),
+                Item::Lease(record) => of_lease(&record.object, &field.path)
+                    .unwrap_or_else(|| in_whole(&|| to_json(&view::stored_lease(record)))),
+                Item::Node(node) => lookup(&node.1, &field.path),
+            }
+        }
+    }
+}
+
+/// The fields of a lease that most searches use, straight from the record.
+fn of_lease(lease: &Lease, path: &str) -> Option<Value> {
+    match path {
+        "address" => Some(lease.address.to_string().into()),
+        "subnet" => Some(lease.subnet.as_str().into()),
+        "state" => Some(lease.state.to_string().into()),
+        "mac" => Some(lease.mac.map(|it| it.to_string()).into()),
+        "hostname" => Some(lease.hostname.as_deref().into()),
+        _ => None,
+    }
+}
+
+/// The fields that most searches use, straight from the record.
+fn common(record: &Record<Object>, top: &str, rest: &str) -> Option<Value> {
+    match (&record.object, top, rest) {
+        (object, _, "") if top == object.kind().key_field() => Some(object.key().into()),
+        (_, "revision", "") => Some(record.revision.0.into()),
+        (_, "created_at", "") => Some(view::time(record.created_at)),
+        (_, "updated_at", "") => Some(view::time(record.updated_at)),
+        (Object::Machine(machine), "bootenv", "") => Some(machine.bootenv.clone().into()),
+        (Object::Machine(machine), "macs", "") => {
+            Some(machine.macs.iter().map(ToString::to_string).collect())
+        }
+        (_, _, "") => None,
+        (Object::Machine(machine), "labels", name) => {
+            Some(machine.labels.get(name).cloned().into())
+        }
+        (object, "params", path) => {
+            let params = object.params()?;
+            let found =
+                splits(path).find_map(|(name, rest)| match params.sealed.contains_key(name) {
+                    true => Some(lookup(&HIDDEN.into(), rest)),
+                    false => Some(lookup(params.plain.get(name)?, rest)),
+                });
+            Some(found.unwrap_or_default())
+        }
+        _ => None,
+    }
+}

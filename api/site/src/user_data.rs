@@ -1,0 +1,89 @@
+//! Unpacks and checks user data when it is given. On the machine, cloud-init would skip what is broken and tell nobody.
+//!
+//! Formats that are not known here pass. The checks of a bootenv decide what its OS can read.
+
+mod encoding;
+mod multipart;
+mod part;
+
+use muster_input::read::{self, Fault};
+use serde_json::Value;
+
+/// User data as a machine can read it.
+#[derive(Debug)]
+pub struct UserData {
+    /// Without base64, gzip, and what editors on Windows add.
+    pub text: String,
+    /// What may not work as the user expects.
+    pub warnings: Vec<String>,
+}
+
+/// Why user data is refused.
+#[derive(Debug, thiserror::Error)]
+#[expect(missing_docs, reason = "the messages say it")]
+pub enum UserDataError {
+    #[error("has more than {0} bytes when it is unpacked; let the machine download large files")]
+    TooLarge(usize),
+    #[error("the gzip data is damaged ({0}); check that it is complete")]
+    Gzip(#[from] std::io::Error),
+    #[error("the MIME message is damaged ({0}); create it with `cloud-init devel make-mime`")]
+    Mime(#[from] mailparse::MailParseError),
+    #[error("the MIME message has no parts; check its `boundary`")]
+    NoParts,
+    #[error("the MIME message has more than {0} parts; join some of them")]
+    TooManyParts(usize),
+    #[error(transparent)]
+    Syntax(#[from] Fault),
+    #[error("part {0}, {1}")]
+    Part(usize, Fault),
+    #[error("the Ignition config is not valid JSON: {0}")]
+    Json(#[from] serde_json::Error),
+    #[error("`ignition.version` must be 3.x; create the config with a current `butane`")]
+    IgnitionVersion,
+}
+
+impl UserData {
+    /// Reads what a user has sent. Compressed data may grow to `limit` bytes.
+    pub fn read(given: &str, limit: usize) -> Result<Self, UserDataError> {
+        let text = encoding::unpack(given, limit)?;
+        let start = multipart::without_envelope(text.trim_start());
+        if multipart::is_mime(start) {
+            return multipart::read(start);
+        }
+        if start.starts_with('{') && start.contains("\"ignition\"") {
+            check_ignition(&text)?;
+            return Ok(Self::unchanged(start));
+        }
+        if is_talos(&text) {
+            check_yaml(&text)?;
+        }
+        Ok(part::read(&text, part::type_of(&text))?)
+    }
+
+    fn unchanged(text: &str) -> Self {
+        Self {
+            text: text.to_owned(),
+            warnings: Vec::new(),
+        }
+    }
+}
+
+fn is_talos(text: &str) -> bool {
+    part::type_of(text).is_none()
+        && text
+            .lines()
+            .any(|line| line.starts_with("version: v1alpha1"))
+}
+
+fn check_yaml(text: &str) -> Result<(), Fault> {
+    let faults = read::documents_within(text.as_bytes(), read::SMALL_ROOM).err();
+    faults.into_iter().flatten().next().map_or(Ok(()), Err)
+}
+
+fn check_ignition(text: &str) -> Result<(), UserDataError> {
+    let config: Value = serde_json::from_str(text)?;
+    match config["ignition"]["version"].as_str() {
+        Some(version) if version.starts_with("3.") => Ok(()),
+        _ => Err(UserDataError::IgnitionVersion),
+    }
+}
