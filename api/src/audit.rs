@@ -12,7 +12,7 @@ use std::time::Duration;
 use axum::http::Method;
 use muster_site::commit::{WRITE_WAIT, commit, proposal};
 use muster_storage::journal::{Act, Ending, Origin, Proof};
-use muster_storage::{Actor, Command, Proposal, State};
+use muster_storage::{Actor, Command, Feature, Proposal};
 use muster_types::{Code, Problem};
 use parking_lot::Mutex;
 use serde_json::json;
@@ -50,7 +50,7 @@ pub struct Gathered {
 /// Without a quorum, or when the credentials were revoked meanwhile.
 pub async fn record(app: &App, act: Act) -> Result<(), Problem> {
     let cluster = &app.cluster;
-    if !cluster.read(State::has_roles) {
+    if !cluster.supports(Feature::Roles) {
         return Ok(());
     }
     let act = tallies::bounded(act);
@@ -136,7 +136,7 @@ pub fn refusal(app: &App, sender: &Sender, problem: &Problem, method: &Method, p
 }
 
 fn count(app: &App, budget: Budget, act: Act) {
-    if app.cluster.read(State::has_roles) {
+    if app.cluster.supports(Feature::Roles) {
         let now = app.cluster.now();
         app.gathered.tallies.lock().add(budget, act, now);
     }

@@ -13,7 +13,7 @@ use bytes::Bytes;
 use muster_storage::backup::Header;
 use muster_storage::model::Lease;
 use muster_storage::{
-    Actor, Command, NodeId, Outcome, Proposal, RequestId, Revision, State, Timestamp,
+    Actor, Command, Feature, NodeId, Outcome, Proposal, RequestId, Revision, State, Timestamp,
 };
 use tokio::sync::{OnceCell, broadcast, watch};
 use uuid::Uuid;
@@ -76,6 +76,11 @@ impl Cluster {
     /// Reads this node's state as it is. `f` must be short: entries wait for it.
     pub fn read<T>(&self, f: impl FnOnce(&State) -> T) -> T {
         self.parts.node.memory.read(f)
+    }
+
+    /// Whether the schema of the cluster has a feature.
+    pub fn supports(&self, feature: Feature) -> bool {
+        self.read(|state| state.supports(feature))
     }
 
     /// Reads this node's state when it has everything that was committed before the call.

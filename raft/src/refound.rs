@@ -11,7 +11,8 @@ use muster_storage::journal::Origin;
 use muster_storage::model::{Member, Sha256};
 use muster_storage::state::PendingAction;
 use muster_storage::{
-    Actor, Command, Effect, Entry, NodeId, Proposal, RequestId, Revision, State, Timestamp, schema,
+    Actor, Command, Effect, Entry, Feature, NodeId, Proposal, RequestId, Revision, State,
+    Timestamp, schema,
 };
 use prost::Message;
 use uuid::Uuid;
@@ -171,7 +172,9 @@ fn apply(
     let proposals = commands.map(|command| Proposal {
         request: RequestId(Uuid::new_v4()),
         actor: Actor("node:recovery".to_owned()),
-        origin: state.has_roles().then(|| Box::new(origin.clone())),
+        origin: state
+            .supports(Feature::Roles)
+            .then(|| Box::new(origin.clone())),
         if_match: None,
         overridden: Vec::new(),
         remember: None,

@@ -8,6 +8,7 @@ pub mod journal_file;
 
 pub use muster_model as model;
 pub use muster_model::{
-    Actor, Change, Command, Effect, Entry, Mac, NodeId, Outcome, Proposal, Rejection, Remember,
-    RequestId, Revision, State, Timestamp, access, command, event, journal, schema, state,
+    Actor, Change, Command, Effect, Entry, Feature, Mac, NodeId, Outcome, Proposal, Rejection,
+    Remember, RequestId, Revision, State, Timestamp, access, command, event, journal, schema,
+    state,
 };

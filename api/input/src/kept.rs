@@ -3,7 +3,9 @@
 use std::collections::BTreeMap;
 
 use muster_model::access::ADMIN;
-use muster_model::{HIDDEN, Object, ObjectKind, Params, Revision, Sealed, State, User, Webhook};
+use muster_model::{
+    Feature, HIDDEN, Object, ObjectKind, Params, Revision, Sealed, State, User, Webhook,
+};
 use muster_types::fields::lookup;
 use muster_types::{Problem, ProblemReason};
 use serde_json::{Map, Value, json};
@@ -12,14 +14,12 @@ use super::{Draft, PASSWORD, PASSWORD_HASH};
 use crate::credentials::{self, has_hidden_part};
 use crate::draft::MISSING;
 
-const IPXE_FEATURES: &str = "ipxe_features";
-
 impl Draft {
     /// Puts back the secrets that were hidden when the object was read. So people can read an object, edit it and
     /// write it. Returns the revision of the object that the secrets came from, if there were any.
     pub fn keep_secrets(&mut self, state: &State) -> Option<Revision> {
         if self.kind == ObjectKind::User
-            && !state.has_roles()
+            && !state.supports(Feature::Roles)
             && self.fields.get("roles") == Some(&json!([ADMIN]))
         {
             // Roles cannot be stored yet, and finalizing gives this one to every user.
@@ -58,28 +58,6 @@ impl Draft {
             }
         };
         (kept || has_credentials).then_some(record.revision)
-    }
-
-    /// Puts back the fields that programs of 0.3.0 or 0.4.0 cannot know, if they are left out. Returns the revision that they
-    /// came from.
-    pub fn keep_newer_fields(&mut self, state: &State) -> Option<Revision> {
-        let record = state.object(self.kind, self.key()?)?;
-        let names = Some(newer_fields(self.kind)).filter(|it| !it.is_empty())?;
-        let mut stored = record.object.clone().without_secrets(|_| false).fields();
-        let mut has_features = false;
-        for (sent, features) in matches_and_stored_features(&mut self.fields, &stored) {
-            sent.entry(IPXE_FEATURES).or_insert(features);
-            has_features = true;
-        }
-        stored.retain(|name, _| names.contains(&name.as_str()));
-        let revision = (has_features || !stored.is_empty()).then_some(record.revision);
-        if let Some((sent, ssh)) = bmc_and_stored_ssh(&mut self.fields, &stored) {
-            sent.entry("ssh").or_insert(ssh);
-        }
-        for (name, value) in stored {
-            self.fields.entry(name).or_insert(value);
-        }
-        revision
     }
 
     /// A secret stays only with the address that it was given for.
@@ -140,109 +118,6 @@ impl Draft {
         };
         self.own_sealed = Some(sealed.clone());
     }
-}
-
-/// The fields that older programs cannot know. Those of bootenvs, params and tasks are all newer than 0.5.0, whose
-/// clients get content packs without them.
-pub fn newer_fields(kind: ObjectKind) -> &'static [&'static str] {
-    match kind {
-        ObjectKind::Machine => &["bmc", "next_server"],
-        ObjectKind::Subnet => &[
-            "discovery",
-            "boot_data_for_all",
-            "boot_file",
-            "keep_option_66",
-            "always_send",
-            "port_takeover",
-            "exact_boot_data",
-        ],
-        ObjectKind::Reservation => &[
-            "name",
-            "lease_secs",
-            "options",
-            "next_server",
-            "other_macs",
-            "groups",
-            "boot_file",
-            "classes",
-        ],
-        ObjectKind::Settings => &[
-            "dhcp",
-            "dns_forwarders",
-            "protect_in_use",
-            "record_consoles",
-            "tftp_mtu",
-            "reservations_without_quorum",
-        ],
-        ObjectKind::Bootenv => &["named_initrds", "final_file"],
-        ObjectKind::Param => &["purpose"],
-        ObjectKind::Task => &["locks_profile"],
-        ObjectKind::MachinePool => &["claim_params", "claim_ttl_secs"],
-        ObjectKind::Webhook => &["headers"],
-        _ => &[],
-    }
-}
-
-/// Adds the empty value of each stored field that a PUT of `fields` would keep, so that it removes them.
-pub fn keep_nothing(
-    kind: ObjectKind,
-    stored: &Map<String, Value>,
-    fields: &mut Map<String, Value>,
-) {
-    if let Some((sent, _)) = bmc_and_stored_ssh(fields, stored) {
-        sent.entry("ssh").or_insert(Value::Null);
-    }
-    for (sent, _) in matches_and_stored_features(fields, stored) {
-        sent.entry(IPXE_FEATURES).or_insert(json!([]));
-    }
-    for name in newer_fields(kind) {
-        let empty = match stored.get(*name) {
-            None => continue,
-            Some(Value::Bool(_)) => json!(false),
-            // An empty `claim_params` would allow no params instead of all.
-            Some(Value::Array(_)) if *name != "claim_params" => json!([]),
-            Some(Value::Object(_)) if *name != "bmc" => json!({}),
-            Some(_) => Value::Null,
-        };
-        fields.entry(*name).or_insert(empty);
-    }
-}
-
-/// The `bmc` that was sent and the stored `bmc.ssh`, which programs of 0.5.0 cannot know.
-fn bmc_and_stored_ssh<'a>(
-    sent: &'a mut Map<String, Value>,
-    stored: &Map<String, Value>,
-) -> Option<(&'a mut Map<String, Value>, Value)> {
-    let ssh = stored.get("bmc")?.get("ssh")?.clone();
-    Some((sent.get_mut("bmc")?.as_object_mut()?, ssh))
-}
-
-/// The `match` of each class that was sent, and the stored `ipxe_features` of the class with its name, which programs of
-/// 0.5.0 cannot know. Without them, the class would be for more clients.
-fn matches_and_stored_features<'a>(
-    sent: &'a mut Map<String, Value>,
-    stored: &Map<String, Value>,
-) -> Vec<(&'a mut Map<String, Value>, Value)> {
-    // The settings have their classes in `dhcp`.
-    let (sent, stored) = match stored.get("dhcp") {
-        Some(dhcp) => (
-            sent.get_mut("dhcp")
-                .and_then(|sent| sent.get_mut("classes")),
-            dhcp.get("classes"),
-        ),
-        None => (sent.get_mut("classes"), stored.get("classes")),
-    };
-    let stored = stored.and_then(Value::as_array).into_iter().flatten();
-    let features: BTreeMap<&str, &Value> = stored
-        .filter_map(|class| Some((class["name"].as_str()?, class["match"].get(IPXE_FEATURES)?)))
-        .collect();
-    let classes = sent.and_then(Value::as_array_mut).into_iter().flatten();
-    let with_features = classes.filter_map(|class| {
-        let stored = Value::clone(features.get(class.get("name")?.as_str()?)?);
-        let condition = class.as_object_mut()?.entry("match").or_insert(json!({}));
-        Some((condition.as_object_mut()?, stored))
-    });
-    with_features.collect()
 }
 
 /// Moves params out of what was sent if they are hidden there and stored encrypted in the object. Returns
@@ -353,7 +228,7 @@ fn against_user(state: &State, user: &User) -> Option<Problem> {
     const ADVICE: &str = "first upgrade all nodes and run `muster cluster finalize`";
     if user.password_hash == HIDDEN {
         Some(missing_secret(PASSWORD, MISSING))
-    } else if state.has_roles() {
+    } else if state.supports(Feature::Roles) {
         // Programs of 0.2.0 name no roles, and have never meant a robot.
         let is_new = state.user(&user.name).is_none();
         (is_new && user.is_robot() && user.roles.is_none()).then(|| {

@@ -3,6 +3,7 @@
 //! Nodes and the command line read with the same code, so both accept the same spellings and name the same mistakes.
 
 mod coercion;
+mod compat;
 pub mod credentials;
 mod draft;
 pub mod file;
@@ -18,7 +19,8 @@ mod steps;
 pub mod yaml;
 
 pub use coercion::{Empty, fit_object, required, shapes};
+pub use compat::{keep_nothing, keep_stored, newer_fields, retain_known};
 pub use draft::{Draft, PASSWORD, PASSWORD_HASH, SOURCE_ID_LABEL, parse, read_as, secret_field};
 pub use findings::{Finding, Repeated, listed, outdated_advice, refusal, repeated};
-pub use kept::{keep_nothing, lacking, missing_secret, newer_fields, no_value};
+pub use kept::{lacking, missing_secret, no_value};
 pub use shape::Form;

@@ -8,6 +8,8 @@ use serde_json::Value;
 pub struct Shape {
     /// Whether `null` is a value of its own.
     pub optional: bool,
+    /// Whether a PUT that leaves it out keeps it.
+    pub is_kept: bool,
     /// What it is otherwise.
     pub form: Form,
 }
@@ -38,11 +40,13 @@ pub enum Form {
 impl Shape {
     /// Reads it from a JSON Schema without references.
     pub fn of(schema: &Value) -> Self {
+        let is_kept = schema.get(muster_model::KEPT_BY_PUT).is_some();
         if let Some(options) = schema.get("anyOf").and_then(Value::as_array) {
             // An optional value that has a schema of its own.
             let is_null = |option: &&Value| has_type(option, "null");
             let value = options.iter().find(|option| !is_null(option));
             return Self {
+                is_kept,
                 optional: options.iter().any(|option| is_null(&option)),
                 form: value.map_or(Form::Any, |value| Self::of(value).form),
             };
@@ -55,6 +59,7 @@ impl Shape {
             (false, other) => other.unwrap_or(Form::Any),
         };
         Self {
+            is_kept,
             optional: has_type(schema, "null"),
             form,
         }
@@ -62,6 +67,7 @@ impl Shape {
 
     const ANY: Self = Self {
         optional: true,
+        is_kept: false,
         form: Form::Any,
     };
 }

@@ -3,6 +3,7 @@
 pub mod certificates;
 pub mod cluster_error;
 pub mod commit;
+pub mod compat;
 pub mod dhcp_notes;
 pub mod liveness;
 pub mod node;

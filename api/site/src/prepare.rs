@@ -12,7 +12,6 @@ mod dhcp;
 mod digests;
 mod impact;
 mod install_params;
-pub mod old_content;
 mod param_typos;
 mod ratcheting;
 mod records;

@@ -12,7 +12,7 @@ use muster_site::cluster_error::OrProblem as _;
 use muster_storage::access::{Scope, Target, Verb};
 use muster_storage::journal::{Act, Stream};
 use muster_storage::model::ObjectKind;
-use muster_storage::{Revision, Timestamp};
+use muster_storage::{Feature, Revision, Timestamp};
 use muster_types::audit::{self as api, AuditPage, AuditQuery, Head, Verification, VerifyQuery};
 use muster_types::limits::{PAGE_DEFAULT, PAGE_MAX};
 use muster_types::values::json_len;
@@ -180,7 +180,7 @@ async fn admit(app: &App, access: &Access) -> Result<(), Problem> {
         .rights
         .require(Verb::Read, &Target::all(Scope::Audit))?;
     auth::informed_for(app, access).await?;
-    match app.cluster.read(|state| state.has_roles()) {
+    match app.cluster.supports(Feature::Roles) {
         true => Ok(()),
         false => Err(Problem::new(
             Code::Conflict,

@@ -4,7 +4,6 @@ pub mod admit;
 pub mod authenticate;
 pub mod cors;
 pub mod negotiate;
-pub mod old_clients;
 pub mod pace;
 
 use std::time::{Duration, Instant};

@@ -9,6 +9,7 @@ use axum::Json;
 use axum::extract::State;
 use futures::future::join_all;
 use muster_site::node::HostNetwork;
+use muster_storage::Feature;
 use muster_storage::access::{Target, Verb};
 use muster_storage::model::{ObjectKind, Pool};
 use muster_types::Problem;
@@ -83,7 +84,8 @@ async fn examine(app: &App, network: &HostNetwork) -> NodeNetwork {
             dns_servers: network.dns_servers.clone(),
             ssh_keys: Vec::new(),
             // A site that already runs has made its choice.
-            protect_in_use: state.knows_uses() && state.boot_subnets().next().is_none(),
+            protect_in_use: state.supports(Feature::MachineUses)
+                && state.boot_subnets().next().is_none(),
         },
     })
 }

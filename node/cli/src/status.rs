@@ -10,7 +10,7 @@ use serde::Serialize;
 use crate::output::{aligned, shown};
 use crate::requests::list_of;
 use crate::resource::{search, stored};
-use crate::{Context, Error, confirm, older_nodes};
+use crate::{Context, Error, compat, confirm};
 
 /// What the command shows. A part is `None` if the user may not read it.
 #[derive(Serialize)]
@@ -125,7 +125,7 @@ async fn subnets(context: &Context) -> Result<Vec<SubnetStatus>, Error> {
 /// The IPv6 subnets that the user may read. A node of 0.5.0 has none.
 pub async fn subnets6(context: &Context) -> Result<Vec<Subnet6>, Error> {
     match stored::all(context, list_of(ObjectKind::Subnet6)).await {
-        Err(Error::Api(error)) if older_nodes::lacks_kind(&error) => Ok(Vec::new()),
+        Err(Error::Api(error)) if compat::lacks_kind(&error) => Ok(Vec::new()),
         subnets => Ok(if_allowed(subnets)?.unwrap_or_default()),
     }
 }

@@ -9,7 +9,7 @@ use base64::prelude::{BASE64_STANDARD, Engine as _};
 use muster_raft::{Cluster, Keyring};
 use muster_storage::command::{JobCommand, StepReport};
 use muster_storage::model::{Environment, Log, NextAction, ReturnedFile, Sha256};
-use muster_storage::{Revision, State};
+use muster_storage::{Feature, Revision, State};
 use muster_types::agent::{Answer, Ending, MESSAGE_MAX, Ticket};
 use muster_types::mask::Mask;
 use uuid::Uuid;
@@ -20,9 +20,6 @@ use super::{Agents, Claim, Refusal, outputs, read, secrets};
 
 /// The most characters of a message that are proposed. The state keeps fewer.
 const SAID_MAX: usize = 1000;
-
-/// The schema from which on a reboot that a machine refuses fails its step.
-const REFUSED_REBOOTS: u16 = 6;
 
 /// How long a result waits until other nodes have its log.
 const SPREAD_WAIT: Duration = Duration::from_secs(3);
@@ -107,7 +104,7 @@ fn awaited_for(
     let start = Revision(ticket.start);
     let machine = state.run_with_start(worker, ticket.job, start)?.machine;
     let is_awaited = state.awaits_report(ticket.job, machine, start)
-        || state.schema() >= REFUSED_REBOOTS && reboot_ticket(state, worker) == Some(ticket);
+        || state.supports(Feature::JobSlots) && reboot_ticket(state, worker) == Some(ticket);
     let is_foreign = state.is_foreign_script(ticket.job, machine, start, environment);
     (is_awaited && !is_foreign).then_some(machine)
 }

@@ -13,8 +13,8 @@ use axum::body::Body;
 use axum::extract::{Path, Request, State as Shared};
 use futures::StreamExt as _;
 use muster_raft::{Cluster, Kept};
-use muster_storage::State;
 use muster_storage::model::ReturnedFile;
+use muster_storage::{Feature, State};
 use muster_types::agent::{Answer, Ending, LeftFile};
 use parking_lot::Mutex;
 use tokio::sync::Semaphore;
@@ -23,9 +23,6 @@ use tokio::time::timeout;
 use uuid::Uuid;
 
 use super::{Agents, Claim, PATIENCE, Refusal};
-
-/// The first schema in which results have files.
-const SCHEMA: u16 = 6;
 
 /// The most files that a node takes at once (invariant 12).
 const UPLOADS_MAX: usize = 16;
@@ -123,7 +120,7 @@ fn returned(file: &LeftFile) -> ReturnedFile {
 
 /// Whether the cluster can store files.
 pub(super) fn are_taken(state: &State) -> bool {
-    state.schema() >= SCHEMA
+    state.supports(Feature::JobFiles)
 }
 
 /// Decides about the files of an ending that the state awaits from the agent of `worker`.

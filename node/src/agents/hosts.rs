@@ -9,15 +9,12 @@ use std::time::{Duration, Instant};
 
 use muster_storage::command::JobCommand;
 use muster_storage::model::{AgentHost, AlertKind, real_serial, real_uuid};
-use muster_storage::{Mac, State};
+use muster_storage::{Feature, Mac, State};
 use muster_types::agent::Host;
 use parking_lot::Mutex;
 use uuid::Uuid;
 
 use super::{Agents, Claim, Refusal};
-
-/// The schema that has bindings and their alert.
-const BINDS: u16 = 6;
 
 /// For how long a node does not repeat an alert. A refused agent asks again for ever.
 const QUIET: Duration = Duration::from_secs(24 * 3600);
@@ -79,7 +76,7 @@ pub(super) async fn check(
             return Ok(false);
         }
         state.check_host(machine, &host)?;
-        Ok(state.schema() >= BINDS)
+        Ok(state.supports(Feature::AgentHosts))
     };
     let verdict = agents.cluster.read(needs_binding);
     if verdict.map_err(|why| refuse(agents, machine, Shown::Credential, peer, why))? {
@@ -120,7 +117,7 @@ fn refuse(
             it.to_canonical().to_string()
         });
         tracing::warn!(%machine, %address, error = %why, "an agent on the wrong host is refused");
-        if agents.cluster.read(State::schema) >= BINDS {
+        if agents.cluster.supports(Feature::AgentHosts) {
             let why = format!("the agent at {address} was told: {why}");
             let trouble = AlertKind::WrongHost { machine, why };
             tokio::spawn(crate::alert::raise(agents.cluster.clone(), trouble));

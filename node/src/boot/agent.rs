@@ -12,8 +12,8 @@ use muster_raft::Cluster;
 use muster_render::machine_token;
 use muster_storage::command::DiscoveryCommand;
 use muster_storage::model::{DiscoveryReport, Mac, Machine, Sha256};
-use muster_storage::state::{BootClient, BootTarget, DISCOVERY, IPV6_SCHEMA, Judgement};
-use muster_storage::{Actor, Proposal, State, Timestamp};
+use muster_storage::state::{BootClient, BootTarget, DISCOVERY, Judgement};
+use muster_storage::{Actor, Feature, Proposal, State, Timestamp};
 use muster_types::agent::{REPORT_MAX, Reply, Report};
 use tokio::time::timeout;
 
@@ -89,8 +89,12 @@ fn decide(
     now: Timestamp,
 ) -> Result<Decision, &'static str> {
     let source = sighting.source();
-    let needed_schema = if source.is_ipv6() { IPV6_SCHEMA } else { 5 };
-    if state.schema() < needed_schema {
+    let needed = if source.is_ipv6() {
+        Feature::Ipv6
+    } else {
+        Feature::Discovery
+    };
+    if !state.supports(needed) {
         return Err("this cluster cannot store reports yet; run `muster cluster finalize`");
     }
     let (mac, subnet) = (sighting.mac, state.boot_subnet(source));

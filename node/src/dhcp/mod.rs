@@ -41,7 +41,7 @@ use muster_raft::Cluster;
 use muster_site::node::About;
 use muster_storage::command::DhcpClient;
 use muster_storage::model::{Member, NodeId};
-use muster_storage::{Command, State};
+use muster_storage::{Command, Feature, State};
 use muster_types::leases::DhcpStory;
 use muster_types::values::Fields;
 use serde_json::{Value, json};
@@ -400,7 +400,7 @@ async fn register(cluster: &Cluster, mut addresses: Vec<Ipv4Addr>) -> bool {
         ..known.clone()
     };
     // Older nodes do not know the field `macs`.
-    if schema >= 3
+    if Feature::FixedAddresses.is_in(schema)
         && let Ok(Some(cards)) = interfaces::cards(known.address)
     {
         member.macs = cards;

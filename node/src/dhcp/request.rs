@@ -11,7 +11,7 @@ use std::sync::Arc;
 use dhcproto::v4::{MAGIC, MessageType, Opcode, OptionCode, borrowed};
 use muster_storage::command::{DhcpClient, Traits};
 use muster_storage::model::Octets;
-use muster_storage::{Mac, State};
+use muster_storage::{Feature, Mac, State};
 use uuid::Uuid;
 
 use super::fqdn::{self, Fqdn};
@@ -159,7 +159,7 @@ impl Request {
     /// The client, without what the cluster's schema cannot store. No class can ask for that either.
     pub fn client_for_log(&self, state: &State) -> DhcpClient {
         let mut client = self.client.clone();
-        if state.schema() < Traits::IPXE_FEATURES_SINCE {
+        if !state.supports(Feature::IpxeFeatures) {
             client.traits.ipxe_features.clear();
         }
         client

@@ -6,7 +6,7 @@ use muster_raft::{Cluster, Placement};
 use muster_site::certificates::{self, Covered};
 use muster_storage::journal::{Receiver, Stream};
 use muster_storage::model::{Certificate, Provider, Settings, Token, User, Webhook};
-use muster_storage::{State, Timestamp};
+use muster_storage::{Feature, State, Timestamp};
 
 /// A token counts as in use for so many seconds after a request, so that monthly jobs count.
 const IN_USE_SECS: u64 = 32 * 86_400;
@@ -58,7 +58,7 @@ impl Access {
             let oldest = state.journal_files(Stream::Audit).next();
             Self {
                 now,
-                roles_are_off: !state.has_roles(),
+                roles_are_off: !state.supports(Feature::Roles),
                 settings: state.settings().clone(),
                 covered: certificates::coverage(state, now),
                 unused_certificates: unused.collect(),

@@ -7,7 +7,7 @@ use muster_storage::model::{
     Arch, BmcCause, DiscoveryRule, HealthLevel, JobPhase, Machine, ObjectKind, PoolPhase,
 };
 use muster_storage::state::{Budget, DISCOVERY, PendingAction};
-use muster_storage::{State, Timestamp};
+use muster_storage::{Feature, State, Timestamp};
 
 /// What the state says about controllers, discovery and jobs.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -198,7 +198,9 @@ impl Machines {
                 })
                 .collect(),
             pending_after_restore: state.pending_after_restore(),
-            unprotected: match state.knows_uses() && !state.settings().protect_in_use {
+            unprotected: match state.supports(Feature::MachineUses)
+                && !state.settings().protect_in_use
+            {
                 true => state
                     .all::<Machine>()
                     .filter(|machine| !state.uses_of(machine).is_empty())

@@ -37,6 +37,7 @@ mod lease_files;
 mod login;
 mod media;
 mod missing;
+mod newer_node;
 mod offered;
 mod older_node;
 mod params;

@@ -89,7 +89,7 @@ fn user() -> Workstation {
 }
 
 /// The lines of the head of a request, and its body.
-fn request(stream: impl Read) -> (Vec<String>, Vec<u8>) {
+pub fn request(stream: impl Read) -> (Vec<String>, Vec<u8>) {
     let mut stream = BufReader::new(stream);
     let lines = stream.by_ref().lines().map_while(Result::ok);
     let head: Vec<String> = lines.take_while(|line| !line.is_empty()).collect();

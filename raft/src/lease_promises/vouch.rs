@@ -6,7 +6,7 @@ use std::net::Ipv4Addr;
 use std::sync::Arc;
 
 use muster_storage::model::{Lease, Record};
-use muster_storage::{Command, NodeId, Revision, State, Timestamp};
+use muster_storage::{Command, Feature, NodeId, Revision, State, Timestamp};
 
 use crate::wire::proto;
 
@@ -116,7 +116,7 @@ impl Vouch {
     /// The revision up to which there is no exception, for nodes of version 0.2.0, which understand nothing
     /// else. From schema 3 on there are no such nodes.
     pub fn plain(&self, state: &State) -> Revision {
-        if state.schema() >= 3 {
+        if state.supports(Feature::ReclaimExceptions) {
             return Revision::default();
         }
         let first = state.returned().find(|lease| self.hold(lease).is_some());

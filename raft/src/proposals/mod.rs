@@ -19,7 +19,7 @@ pub use ticket::PROPOSAL_BYTES_MAX;
 use std::sync::Arc;
 use std::time::Duration;
 
-use muster_storage::{Command, Outcome, Proposal, RequestId, State};
+use muster_storage::{Command, Feature, Outcome, Proposal, RequestId};
 use tokio::sync::mpsc;
 use uuid::Uuid;
 
@@ -71,7 +71,11 @@ impl Proposals {
             request: RequestId(Uuid::new_v4()),
             actor,
             // Nodes of older schemas cannot read an origin.
-            origin: origin.filter(|_| self.node.memory.read(State::has_roles)),
+            origin: origin.filter(|_| {
+                self.node
+                    .memory
+                    .read(|state| state.supports(Feature::Roles))
+            }),
             if_match: None,
             overridden: Vec::new(),
             remember: None,

@@ -18,9 +18,6 @@ pub use writes::Denied;
 /// The first user of a cluster, and the role that may do everything. Root is this user on the socket of a node.
 pub const ADMIN: &str = "admin";
 
-/// The first schema with roles and the journal.
-pub const SCHEMA: u16 = 4;
-
 /// The field in rules that stands for the jobs and the agents of a machine.
 pub const JOBS: &str = "job";
 

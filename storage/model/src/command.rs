@@ -580,9 +580,6 @@ pub struct Traits {
 }
 
 impl Traits {
-    /// The first schema that has `ipxe_features`.
-    pub const IPXE_FEATURES_SINCE: u16 = 7;
-
     /// Whether the packet has none of these properties.
     pub fn is_empty(&self) -> bool {
         *self == Self::default()

@@ -6,6 +6,7 @@
 
 pub mod access;
 pub mod command;
+mod compat;
 mod cost;
 pub mod event;
 mod expression;
@@ -16,12 +17,12 @@ mod records;
 mod rules;
 pub mod schema;
 pub mod state;
-pub mod stored_texts;
 mod values;
 
 pub use command::{
     Actor, Command, Effect, Entry, Outcome, Proposal, Rejection, Remember, RequestId,
 };
+pub use compat::{Feature, KEPT_BY_PUT, stored_texts};
 pub use cost::cost;
 pub use event::Change;
 pub use expression::{

@@ -11,7 +11,7 @@ use muster_storage::command::PutMode;
 use muster_storage::model::{
     Applied, AppliedBootenv, AppliedFields, LOCAL, Object, ObjectKind, Record, SetName, Settings,
 };
-use muster_storage::{Command, Revision, State};
+use muster_storage::{Command, Feature, Revision, State};
 use muster_types::apply::{AppliedObject, Became};
 use muster_types::headers::Files;
 use muster_types::{Code, Problem};
@@ -21,12 +21,6 @@ use super::digests::Digests;
 use super::sets::{Versions, contested, subtract};
 use super::{Warning, bootenv, dhcp};
 use crate::{view, visible};
-
-/// Since this schema the cluster remembers what was applied.
-const REMEMBERED_SINCE: u16 = 3;
-
-/// Since this schema it also remembers the name of the file.
-const FILE_NAMES_SINCE: u16 = 6;
 
 /// How many fields of one object an answer names.
 const NAMED_MAX: usize = 100;
@@ -122,7 +116,7 @@ impl Applying {
                 .is_none_or(|it| rights.may(verb, &Target::object(state, &it.object)))
         };
         let reads_secrets = may(Verb::Secrets);
-        let is_limited = is_partial || state.has_roles() && !may(Verb::Write);
+        let is_limited = is_partial || state.supports(Feature::Roles) && !may(Verb::Write);
         // Then the file is a patch. It takes nothing back, and is not remembered.
         let last = state
             .applied(kind, &key, set)
@@ -161,12 +155,12 @@ impl Applying {
             }),
             file,
             file_name: None,
-            remembers_name: state.schema() >= FILE_NAMES_SINCE,
+            remembers_name: state.supports(Feature::AppliedFileNames),
             known,
             set: set.clone(),
             last,
             others: if is_by_hand { Vec::new() } else { others },
-            remembers: state.schema() >= REMEMBERED_SINCE && !is_by_hand,
+            remembers: state.supports(Feature::AppliedFields) && !is_by_hand,
             was_read: read_at.is_some(),
             is_limited,
             reads_secrets,

@@ -5,17 +5,14 @@ use std::sync::Arc;
 
 use muster_input::options;
 use muster_render::template::{Sources, TEMPLATE_MAX, TEMPLATES_MAX, calls};
-use muster_storage::State;
 use muster_storage::model::{Listed as _, Object, Param};
+use muster_storage::{Feature, State};
 use muster_types::Problem;
 use serde_json::Value;
 
 use super::content::{origins, unpacked};
 use super::{ratcheting, size};
 use crate::param_schemas::Schemas;
-
-/// The first schema whose nodes all know the function `artifact`.
-const ARTIFACT_SCHEMA: u16 = 6;
 
 /// A problem of an object, with the position of the object among those that were checked.
 pub type Found = (usize, Problem);
@@ -50,7 +47,7 @@ pub fn check_all(
         .collect();
     let mut found = ratcheting::check(state, objects);
     found.extend(size::check(state, objects));
-    if state.schema() < ARTIFACT_SCHEMA {
+    if !state.supports(Feature::ArtifactFunction) {
         found.extend(each(objects, refuse_artifact_calls));
     }
     move |objects| {

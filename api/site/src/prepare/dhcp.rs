@@ -3,9 +3,9 @@
 use std::net::Ipv4Addr;
 
 use muster_input::options::{self, Written};
-use muster_storage::State;
 use muster_storage::model::{Class, LeaseState, Object, Subnet, SubnetMode};
 use muster_storage::state::addresses_in;
+use muster_storage::{Feature, State};
 
 /// The option for routers.
 const ROUTER: u8 = 3;
@@ -19,7 +19,7 @@ pub(super) fn warnings(state: &State, object: &Object) -> Vec<String> {
     let mut warnings = Vec::new();
     let written = options::written(object);
     for (place, key, value) in &written {
-        if state.schema() < 5 && options::is_of_isc_alone(key) {
+        if !state.supports(Feature::IscOptionNames) && options::is_of_isc_alone(key) {
             warnings.push(format!(
                 "{place}.{key}: nodes of 0.3.0 do not know this name, and leave the option out; use its number until the upgrade is finished"
             ));

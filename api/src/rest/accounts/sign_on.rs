@@ -15,6 +15,7 @@ use axum::{Form, Json, Router};
 use muster_client::oidc::flow::{Flow, random};
 use muster_input::read;
 use muster_site::cluster_error::OrProblem as _;
+use muster_storage::Feature;
 use muster_storage::journal::Origin;
 use muster_storage::model::Provider;
 use muster_types::access::{
@@ -79,7 +80,7 @@ async fn take_turns(
 }
 
 async fn providers(State(app): State<Shared>) -> Result<Json<SignOnOffers>, Problem> {
-    let offers = |state: &muster_storage::State| match state.has_roles() {
+    let offers = |state: &muster_storage::State| match state.supports(Feature::Roles) {
         true => Ok(state
             .all::<Provider>()
             .cloned()

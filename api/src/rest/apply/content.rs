@@ -10,10 +10,11 @@ use muster_site::prepare;
 use muster_storage::access::Rights;
 use muster_storage::command::PutMode;
 use muster_storage::model::{Content, Machine, Object};
-use muster_storage::{Command, State};
+use muster_storage::{Command, Feature, State};
 use muster_types::apply::{self as api, ChangedText, ContentOrder, ContentResult};
 use muster_types::{Problem, ProblemReason};
 
+use crate::compat::remove_newer_fields;
 use crate::rest::handlers::Handlers;
 use crate::rest::request::body::Document;
 use crate::rest::request::extract::Forced;
@@ -33,7 +34,7 @@ async fn install(
     body: Document<ContentOrder>,
 ) -> Result<Json<ContentResult>, Problem> {
     let ContentOrder { mut content } = body.parse()?;
-    let left_out = if app.cluster.read(State::knows_uses) {
+    let left_out = if app.cluster.supports(Feature::MachineUses) {
         Vec::new()
     } else {
         content.iter_mut().flat_map(remove_newer_fields).collect()
@@ -82,29 +83,6 @@ async fn install(
     answer.told.trial = report.map(|it| it.trial());
     answer.revision = app.cluster.read(State::revision).0;
     Ok(Json(answer))
-}
-
-/// Makes content fit a cluster whose schema has neither purposes nor `locks_profile`. Returns a warning for each of
-/// the two that it had.
-fn remove_newer_fields(content: &mut Content) -> Vec<String> {
-    let (mut had_purposes, mut had_locks) = (false, false);
-    for param in &mut content.declares {
-        had_purposes |= param.purpose.take().is_some();
-    }
-    for task in &mut content.tasks {
-        had_locks |= std::mem::take(&mut task.locks_profile);
-    }
-    let losses = [
-        had_purposes.then_some("mark machines as in use yet"),
-        had_locks.then_some("lock profiles yet, so run its jobs one at a time"),
-    ];
-    let warning = |loss| {
-        format!(
-            "content pack `{}` cannot {loss}; run `muster cluster finalize`, then `muster content upgrade`",
-            content.name
-        )
-    };
-    losses.into_iter().flatten().map(warning).collect()
 }
 
 /// The machines that boot a bootenv, and those that were installed by one, as if they booted it. Only those

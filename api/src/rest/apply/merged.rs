@@ -3,7 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use muster_input::Draft;
-use muster_site::prepare::{Applying, old_content};
+use muster_site::compat;
+use muster_site::prepare::Applying;
 use muster_storage::State;
 use muster_storage::access::Rights;
 use muster_storage::model::{Mac, Machine, ObjectKind, SetName};
@@ -21,7 +22,7 @@ pub fn merged(
     drafts: Vec<Draft>,
 ) -> Vec<Result<(Applying, Draft), Problem>> {
     let merge = |mut draft: Draft| {
-        old_content::complete(state, &mut draft);
+        compat::complete(state, &mut draft);
         Applying::new(rights, state, set, draft)
     };
     let mut all: Vec<_> = drafts.into_iter().map(merge).collect();

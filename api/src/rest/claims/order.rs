@@ -13,10 +13,10 @@ use muster_site::prepare::{Digests, misspelt_params};
 use muster_site::query::{Condition, Item, Order, Scan};
 use muster_site::user_data::UserData;
 use muster_site::{dhcp_notes, visible};
-use muster_storage::Command;
 use muster_storage::access::{Rights, Scope};
 use muster_storage::command::{ClaimCommand, ClaimOrder};
 use muster_storage::model::{ClaimCreation, HIDDEN, MachineClaim, Object, ObjectKind};
+use muster_storage::{Command, Feature};
 use muster_types::claims::{self as api, Claim, ClaimsQuery, NewClaim};
 use muster_types::fields::HARDWARE;
 use muster_types::query::Force;
@@ -136,7 +136,9 @@ fn creation(app: &App, id: Uuid, new: &NewClaim, values: &Values) -> ClaimCreati
 /// Older schemas have no room for a creation. It is checked before the write, and its claim counts as finished.
 fn storable(state: &muster_storage::State, order: ClaimOrder) -> ClaimOrder {
     ClaimOrder {
-        creation: order.creation.filter(|_| state.knows_uses()),
+        creation: order
+            .creation
+            .filter(|_| state.supports(Feature::MachineUses)),
         ..order
     }
 }

@@ -14,7 +14,7 @@ use muster_site::{query, visible};
 use muster_storage::access::{Rights, Scope, Target};
 use muster_storage::event::{Action, Subject};
 use muster_storage::model::{Machine, Object, Record};
-use muster_storage::{Change, Revision};
+use muster_storage::{Change, Feature, Revision};
 use muster_types::events::{self as api, EventAction, WatchQuery};
 use muster_types::resource::{Resource, event_kind, event_kinds};
 use muster_types::selector::quoted;
@@ -38,9 +38,6 @@ const QUEUE_MAX: usize = 16;
 
 /// How long a watch rests after changes that it does not show. So a flood of leases does not wake it for each one.
 const IDLE_PAUSE: std::time::Duration = std::time::Duration::from_millis(100);
-
-/// Since this schema steps of boots are events.
-const STEPS_SINCE: u16 = 3;
 
 /// The kinds of events that can be about a machine.
 const OF_MACHINES: [&str; 12] = [
@@ -77,7 +74,7 @@ async fn get(
     };
     if asked.kinds.is_some()
         && kinds.contains("step")
-        && app.cluster.read(|state| state.schema() < STEPS_SINCE)
+        && !app.cluster.supports(Feature::BootStepEvents)
     {
         let detail = "steps of boots become events when the upgrade is finished; upgrade all nodes, then run \
                       `muster cluster finalize`";

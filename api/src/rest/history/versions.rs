@@ -8,7 +8,7 @@ use muster_storage::access::{Rights, Target};
 use muster_storage::event::Subject;
 use muster_storage::journal::{Act, Body, JournalEntry, Stream};
 use muster_storage::model::{Object, ObjectKind};
-use muster_storage::{Mac, Revision, State, Timestamp};
+use muster_storage::{Feature, Mac, Revision, State, Timestamp};
 use muster_types::{Code, Problem};
 use uuid::Uuid;
 
@@ -222,7 +222,7 @@ pub fn require_record(state: &State) -> Result<(), Problem> {
     let why =
         "the cluster keeps no history yet; upgrade all nodes, then run `muster cluster finalize`";
     state
-        .has_roles()
+        .supports(Feature::Roles)
         .then_some(())
         .ok_or_else(|| Problem::new(Code::Conflict, why))
 }

@@ -19,7 +19,7 @@ use muster_site::{view, visible};
 use muster_storage::access::{Rights, Target, Verb};
 use muster_storage::command::PutMode;
 use muster_storage::model::{Machine, Object, ObjectKind};
-use muster_storage::{Command, Effect, Outcome, Revision, State};
+use muster_storage::{Command, Effect, Feature, Outcome, Revision, State};
 use muster_types::resource::Resource;
 use muster_types::routes::Route;
 use muster_types::{Code, Problem};
@@ -34,21 +34,15 @@ use crate::{App, Shared};
 /// Length of a digest in a tag, in bytes.
 const DIGEST: usize = 6;
 
-/// Since this schema a write can depend on the lock of a machine.
-const GUARDED_SINCE: u16 = 3;
-
 /// A revision that no object ever has.
 const NEVER: Revision = Revision(u64::MAX);
-
-/// Nodes that know this schema take tags of this form.
-const TAGS_SINCE: u16 = 3;
 
 /// The ETag of an answer. `said` is the object as the cluster knows it, `body` is the whole answer. While a node of
 /// version 0.2.0 is in the cluster, the ETag is only the revision: that node understands no other form.
 pub fn etag(app: &App, revision: Revision, said: &Value, body: &Value) -> String {
     let all_take_it = |state: &State| {
         let mut members = state.members();
-        members.all(|member| member.max_schema >= TAGS_SINCE)
+        members.all(|member| Feature::ConditionalWrites.is_in(member.max_schema))
     };
     match app.cluster.read(all_take_it) {
         true => tag(revision, said, body),
@@ -154,7 +148,7 @@ fn guard(state: &State, object: &Object) -> Option<Command> {
     let Object::Machine(Machine { uuid, .. }) = *object else {
         return None;
     };
-    (state.schema() >= GUARDED_SINCE).then(|| Command::ExpectLock {
+    (state.supports(Feature::ConditionalWrites)).then(|| Command::ExpectLock {
         machine: uuid,
         lock: state.lock(uuid).cloned(),
     })

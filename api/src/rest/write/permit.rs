@@ -4,7 +4,7 @@ use muster_input::{Draft, PASSWORD};
 use muster_storage::access::{Denied, Labels, Rights, Target, Verb};
 use muster_storage::command::PutMode;
 use muster_storage::model::{Object, ObjectKind, Settings};
-use muster_storage::{Command, State};
+use muster_storage::{Command, Feature, State};
 use muster_types::Problem;
 use serde_json::Value;
 
@@ -105,7 +105,7 @@ pub fn draft(
 
 /// Whether the check of the write itself is enough. Before there are roles, nothing is hidden from anybody.
 fn can_wait(app: &App, rights: &Rights) -> bool {
-    rights.is_administrator() || !app.cluster.read(State::has_roles)
+    rights.is_administrator() || !app.cluster.supports(Feature::Roles)
 }
 
 /// The labels that a new object would have.

@@ -9,7 +9,7 @@ use serde_json::Value;
 
 use crate::requests::pages;
 use crate::resource::search;
-use crate::{Context, Error, confirm, older_nodes};
+use crate::{Context, Error, compat, confirm};
 use muster_content::{Catalog, Names};
 
 /// What to do where the site has an object of the same name.
@@ -200,7 +200,7 @@ pub async fn settle(
 /// A site may also use the name of a param without declaring it. The cluster notices that if the values do not fit.
 pub fn with_offer(error: ClientError, command: &str) -> Error {
     let detail = error.to_string();
-    let flags: Vec<_> = older_nodes::unfit_params(&error)
+    let flags: Vec<_> = compat::unfit_params(&error)
         .iter()
         .map(|name| format!("--rename param/{name}=muster-{name}"))
         .collect();

@@ -15,7 +15,7 @@ use super::{Catalogs, Source};
 use crate::duration::duration;
 use crate::requests::{forced, tell, tell_of_trial};
 use crate::resource::{Mode, diff};
-use crate::{Context, Error, confirm, older_nodes};
+use crate::{Context, Error, compat, confirm};
 
 /// How long to wait before an upgrade is tried again that running installs hold up.
 const PAUSE: Duration = Duration::from_secs(2);
@@ -245,7 +245,7 @@ async fn between_installs(
     loop {
         match send().await {
             Err(Error::Api(error))
-                if older_nodes::reason(&error) == Some(ProblemReason::InstallRunning) =>
+                if compat::reason(&error) == Some(ProblemReason::InstallRunning) =>
             {
                 let detail = error.to_string();
                 match wait {

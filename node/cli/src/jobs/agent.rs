@@ -14,7 +14,7 @@ use muster_types::values::to_json;
 use crate::media::AgentFile;
 use crate::requests::pages;
 use crate::resource::{Selector, search, stored, upload};
-use crate::{Context, Error, older_nodes};
+use crate::{Context, Error, compat};
 
 const HOW_TO_NAME: &str = "run: muster agent upload";
 
@@ -100,7 +100,7 @@ async fn list(context: &Context, selector: &Selector) -> Result<(), Error> {
         .query("fields", AGENT)
         .query("limit", PAGE_MAX.to_string());
     let found = match pages(context, call, None).await {
-        Err(Error::Api(error)) if older_nodes::lacks_agent_field(&error) => {
+        Err(Error::Api(error)) if compat::lacks_agent_field(&error) => {
             return Err(ClientError::OlderNode("the node".to_owned()).into());
         }
         found => found?,

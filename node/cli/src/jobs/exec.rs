@@ -21,7 +21,7 @@ use super::skipped::{self, SkipFlag};
 use super::{counts, get, is_open, machines};
 use crate::duration::{Timeout, duration};
 use crate::resource::{Mode, until};
-use crate::{Context, Error, confirm, older_nodes};
+use crate::{Context, Error, compat, confirm};
 
 /// After so many looks, a second apart, at a job in which nothing has changed, an agent that has not come is given up.
 const IDLE_LOOKS_MAX: u32 = 30;
@@ -213,7 +213,7 @@ fn exit_code(result: &AttemptResult) -> Option<u8> {
     if result.outcome == AttemptOutcome::Done {
         return Some(0);
     }
-    older_nodes::exit_code(result)
+    compat::exit_code(result)
 }
 
 /// All that is kept of what a script has printed.

@@ -18,7 +18,7 @@ use super::{step_name, steps, wait};
 use crate::duration::duration;
 use crate::requests::pages;
 use crate::resource::{Mode, Selector, search};
-use crate::{Context, Error, confirm, content, older_nodes};
+use crate::{Context, Error, compat, confirm, content};
 
 /// How long a node may take to try the scripts of an order.
 pub const ORDER_WAIT: Duration = Duration::from_secs(60);
@@ -189,7 +189,7 @@ async fn provide(
     let found = catalog
         .iter()
         .find(|it| it.has(ObjectKind::Task, name) || it.has(ObjectKind::Workflow, name));
-    let is_unknown = older_nodes::reason(&missing) == Some(ProblemReason::UnknownTask);
+    let is_unknown = compat::reason(&missing) == Some(ProblemReason::UnknownTask);
     let Some(pack) = found.filter(|_| is_unknown).map(|pack| &pack.name) else {
         return Err(missing.into());
     };

@@ -20,7 +20,7 @@ use super::write::Mode;
 use super::{applied, diff, export, secrets};
 use crate::files::{self, FileArgument, Written};
 use crate::requests::{Sent, forced, items, read, show, singular, tell_of_trial};
-use crate::{Context, Error, confirm, older_nodes};
+use crate::{Context, Error, compat, confirm};
 
 /// How long a node may take to plan and write an apply with a few deletions.
 const PRUNE_WAIT: Duration = Duration::from_secs(60);
@@ -218,7 +218,7 @@ impl ApplyOptions {
                 Err(ClientError::Problem { code, body, .. }) if code == "too_many_deletions" => {
                     allowed = confirm_deletions(&read(&body)?)?;
                 }
-                Err(error) if older_nodes::lacks_partial(&error) => {
+                Err(error) if compat::lacks_partial(&error) => {
                     return Err(Error::Failed(format!(
                         "the files have `{HIDDEN}` inside a text or a URL, or `{PARTIAL}`, and this node is too old to keep the \
                          stored values; nothing was done. Upgrade all nodes first"

@@ -16,7 +16,7 @@ use serde_json::{Map, Value, json};
 use super::omissions::Omissions;
 use super::search;
 use crate::requests::{list_of, pages};
-use crate::{Context, Error, older_nodes};
+use crate::{Context, Error, compat};
 
 /// The first line of each file. Only files that begin with it are replaced or removed.
 const MARK: &str = "# Written by `muster export`. The next export replaces this file.";
@@ -44,7 +44,7 @@ impl Export {
         export.omissions.is_limited = is_limited(context).await?;
         for kind in ObjectKind::ALL {
             match pages(context, list_of(kind), None).await {
-                Err(Error::Api(error)) if older_nodes::lacks_kind(&error) => {}
+                Err(Error::Api(error)) if compat::lacks_kind(&error) => {}
                 Err(Error::Api(ClientError::Problem { status: 403, .. })) => {
                     export.omissions.unread.push(kind.plural());
                 }
@@ -103,7 +103,7 @@ fn file(kind: ObjectKind, number: usize, objects: &[Map<String, Value>]) -> (Str
 async fn is_limited(context: &Context) -> Result<bool, Error> {
     match context.client.ask(Call::to(&WHOAMI, &[]).newer()).await {
         Ok(account) => Ok(!account.administrator),
-        Err(error) if older_nodes::lacks_kind(&error) => Ok(false),
+        Err(error) if compat::lacks_kind(&error) => Ok(false),
         Err(error) => Err(error.into()),
     }
 }

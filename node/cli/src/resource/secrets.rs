@@ -15,7 +15,7 @@ use super::write::Mode;
 use crate::files::{self, Written};
 use crate::output::yaml;
 use crate::requests::pages;
-use crate::{Context, Error, older_nodes};
+use crate::{Context, Error, compat};
 
 /// The maps in which single values are supplied. Any other field is supplied as a whole.
 const MAPS: [&str; 3] = ["params", "bmc", "headers"];
@@ -196,7 +196,7 @@ pub fn with_advice(mut error: Error, missing: &[String]) -> Error {
     for problem in &problems {
         let [kind, key, field] = [&problem.kind, &problem.key, &problem.field]
             .map(|it| it.as_deref().unwrap_or_default());
-        let reason = older_nodes::listed_reason(problem);
+        let reason = compat::listed_reason(problem);
         let is_secret = field == "password"
             || field == "bmc.password"
             || kind.parse().ok().and_then(secret_field) == Some(field);

@@ -1,6 +1,7 @@
 //! Reads stored objects for commands that work with them, rather than print them.
 
 use muster_client::{Call, Error as ClientError};
+use muster_model::ObjectKind;
 use muster_types::objects::GET_OBJECT;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
@@ -26,8 +27,31 @@ pub async fn find(context: &Context, path: &[&str]) -> Result<Option<Value>, Err
     }
 }
 
+/// An object without the fields that only a newer node knows.
 pub fn typed<T: DeserializeOwned>(view: Value) -> Result<T, Error> {
+    let kind = view["kind"].as_str().and_then(|kind| kind.parse().ok());
     let mut fields = writable(view);
-    fields.remove("kind");
+    if let Some(kind) = kind {
+        muster_input::retain_known(muster_input::shapes(kind), &mut fields);
+    }
     crate::requests::read(&fields.into())
+}
+
+/// Refuses to go on if [`typed`] drops a field of this object.
+pub async fn check_fully_known(
+    context: &Context,
+    kind: ObjectKind,
+    key: &str,
+) -> Result<(), Error> {
+    let view = find(context, &[kind.plural(), key])
+        .await?
+        .unwrap_or_default();
+    let mut whole = writable(view.clone());
+    whole.remove("kind");
+    if typed::<Value>(view)? == Value::Object(whole) {
+        return Ok(());
+    }
+    Err(Error::Failed(format!(
+        "{kind} `{key}` has fields that this command line does not know; upgrade it to the version of the nodes"
+    )))
 }

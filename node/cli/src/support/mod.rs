@@ -19,7 +19,7 @@ use serde_json::{Value, json};
 
 use super::backup::Partial;
 use super::doctor::DoctorOptions;
-use super::{Connection, Context, Error, doctor, older_nodes};
+use super::{Connection, Context, Error, compat, doctor};
 use crate::requests::{list_of, pages_up_to, read};
 use archive::Archive;
 
@@ -108,7 +108,7 @@ impl Gathering<'_> {
         for kind in ObjectKind::ALL {
             match pages_up_to(self.context, list_of(kind), None, OBJECTS_MAX).await {
                 // A node that does not know a kind has no such objects.
-                Err(Error::Api(error)) if older_nodes::lacks_kind(&error) => {}
+                Err(Error::Api(error)) if compat::lacks_kind(&error) => {}
                 found => self.list(&format!("objects/{}.json", kind.plural()), found)?,
             }
         }

@@ -5,9 +5,9 @@ use muster_input::params::ssh_keys;
 use muster_raft::Keyring;
 use muster_render::machine_token;
 use muster_render::template::{self, Job, NodeView, RenderContext};
-use muster_storage::State;
 use muster_storage::model::{self, Machine, RenderedFile};
 use muster_storage::state::Kept;
+use muster_storage::{Feature, State};
 use serde_json::{Map, Value};
 use uuid::Uuid;
 
@@ -166,7 +166,7 @@ impl Tree {
 /// Removes the site-wide secrets for a machine in a pool. A free one counts too, because its last holder may still have
 /// a token of its boot. Those that an install uses are in the files of its bootenv.
 fn withhold_from_tenant(state: &State, machine: &Machine, params: &mut Map<String, Value>) {
-    if !state.knows_uses() || state.pooled(machine.uuid).is_none() {
+    if !state.supports(Feature::MachineUses) || state.pooled(machine.uuid).is_none() {
         return;
     }
     for (name, found) in state.params(Some(machine)) {

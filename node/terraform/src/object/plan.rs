@@ -171,7 +171,7 @@ impl Objects {
     /// A field as a node would read it. `others` are valid values for the rest of the object.
     fn stored(&self, others: &Map<String, Json>, name: &str, value: &Value) -> Option<Json> {
         let mut fields = others.clone();
-        fields.remove(ID);
+        muster_input::retain_known(muster_input::shapes(self.kind), &mut fields);
         // Only a node can read the name of the machine of a reservation.
         fields.remove("machine");
         fields.insert(name.to_owned(), value.json());

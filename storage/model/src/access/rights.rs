@@ -5,9 +5,10 @@ use std::sync::{Arc, LazyLock};
 use super::holdings::{Holdings, holdings};
 use super::rule::{Rule, Verb};
 use super::target::{Scope, Target};
-use super::{ADMIN, JOBS, SCHEMA};
+use super::{ADMIN, JOBS};
 use crate::{
-    Listed as _, Machine, Object, ObjectKind, Provider, Record, Role, Sha256, State, Token, User,
+    Feature, Listed as _, Machine, Object, ObjectKind, Provider, Record, Role, Sha256, State,
+    Token, User,
 };
 
 /// What users other than `admin` may do until an upgrade is finalized.
@@ -125,7 +126,7 @@ impl Rights {
     /// The rights of a user. None if the user does not exist or is disabled.
     pub fn of_user(state: &State, name: &str) -> Option<Self> {
         let user = state.user(name).filter(|user| !user.disabled)?;
-        let of_user = match (state.has_roles(), name) {
+        let of_user = match (state.supports(Feature::Roles), name) {
             (true, _) => Rules::of_roles(state, state.roles_of(user)),
             (false, ADMIN) => Rules::fixed(&*EVERYTHING),
             (false, _) => Rules::fixed(&*BEFORE_ROLES),
@@ -218,11 +219,6 @@ impl Rights {
 }
 
 impl State {
-    /// Whether the schema of the cluster has roles and the journal.
-    pub fn has_roles(&self) -> bool {
-        self.schema() >= SCHEMA
-    }
-
     /// The names of a user's roles: its own, and those that its provider gives to its groups. A name may come twice.
     pub fn roles_of<'a>(&'a self, user: &'a User) -> impl Iterator<Item = &'a String> {
         let by_groups = self.roles_by_group(user).map(|(_, role)| role);

@@ -8,8 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::target::{Labels, Part, Scope, Target};
 use crate::rules::{against_labels, invalid};
-use crate::state::IPV6_SCHEMA;
-use crate::{ObjectKind, PowerAction, Rejection};
+use crate::{Feature, ObjectKind, PowerAction, Rejection};
 
 /// What somebody does.
 #[derive(
@@ -247,9 +246,9 @@ impl Rule {
                 | ObjectKind::Task
                 | ObjectKind::Workflow
                 | ObjectKind::Zone,
-            )) => schema >= 5,
-            Some(Scope::POOLS) => schema >= 6,
-            Some(Scope::Objects(ObjectKind::Subnet6)) => schema >= IPV6_SCHEMA,
+            )) => Feature::Jobs.is_in(schema),
+            Some(Scope::POOLS) => Feature::Pools.is_in(schema),
+            Some(Scope::Objects(ObjectKind::Subnet6)) => Feature::Ipv6.is_in(schema),
             other => other.is_some() || word == "*",
         };
         for word in self.kinds.iter().filter(|word| !is_known(word)) {

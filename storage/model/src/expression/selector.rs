@@ -8,8 +8,8 @@ mod schema_6;
 use std::collections::BTreeMap;
 
 use super::ValuePattern;
-use crate::Machine;
 use crate::rules::against_labels;
+use crate::{Feature, Machine};
 
 const FORMS: &str =
     "write NAME, !NAME, NAME=VALUE, NAME!=VALUE, NAME in (A, B) or NAME notin (A, B)";
@@ -86,12 +86,9 @@ impl Selector {
 }
 
 impl SelectorSyntax {
-    /// The first schema in which workflows have the common rules.
-    const COMMON_SINCE: u16 = 7;
-
     /// The rules for new workflows and jobs in a cluster with this schema.
     pub fn of_schema(schema: u16) -> Self {
-        match schema >= Self::COMMON_SINCE {
+        match Feature::CommonSelectors.is_in(schema) {
             true => Self::Common,
             false => Self::Former,
         }

@@ -2,6 +2,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{HelpGroup, Kind};
+use crate::Feature;
 use crate::command::Rejection;
 use crate::state::State;
 use crate::values::Sha256;
@@ -42,7 +43,9 @@ impl Kind for Artifact {
     fn against(&self, state: &State) -> Vec<Rejection> {
         // The limits are for new files. A stored file can get another description whatever the limits are now. Since
         // schema 3.
-        let known = state.artifact(&self.path).filter(|_| state.schema() >= 3);
+        let known = state
+            .artifact(&self.path)
+            .filter(|_| state.supports(Feature::ObjectChecks));
         if known.is_some_and(|known| known.sha256 == self.sha256 && known.size == self.size) {
             return Vec::new();
         }

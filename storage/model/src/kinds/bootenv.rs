@@ -5,6 +5,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{HelpGroup, Kind, ObjectKind, Reference};
 use crate::command::Rejection;
+use crate::compat::kept_by_put;
 use crate::rules::{check_name, invalid};
 use crate::state::State;
 
@@ -43,6 +44,7 @@ pub struct Bootenv {
     /// Files that the boot loader adds to the root directory of the initramfs. They need iPXE or GRUB.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(extend("examples" = [[{"name": "extra.gz", "source": "artifact", "path": "debian/initrd.gz"}]]))]
+    #[schemars(transform = kept_by_put)]
     pub named_initrds: Vec<NamedInitrd>,
     /// The arguments of the kernel. They may contain placeholders, as in a template.
     #[serde(default)]
@@ -64,7 +66,7 @@ pub struct Bootenv {
     /// For an installer that cannot report: the path of one of `files`. When the machine fetches it, the install ends
     /// as `unconfirmed`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(extend("examples" = ["preseed.cfg"]))]
+    #[schemars(extend("examples" = ["preseed.cfg"]), transform = kept_by_put)]
     pub final_file: Option<String>,
 }
 

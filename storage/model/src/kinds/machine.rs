@@ -7,6 +7,7 @@ use uuid::Uuid;
 
 use super::{HelpGroup, Kind, LOCAL, ObjectKind, Params, ParamsMut, Reference, SecretField};
 use crate::command::Rejection;
+use crate::compat::kept_by_put;
 use crate::records::Sealed;
 use crate::rules::{against_labels, check_name, invalid};
 use crate::state::State;
@@ -63,15 +64,14 @@ pub struct Machine {
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(extend("examples" = [{"rack": "r1"}]))]
     pub labels: BTreeMap<String, String>,
-    /// Its BMC, by which Muster powers it on and off. A PUT that leaves this out keeps it; null
-    /// removes it.
+    /// Its BMC, by which Muster powers it on and off.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(extend("examples" = [Machine::bmc_example()]))]
+    #[schemars(extend("examples" = [Machine::bmc_example()]), transform = kept_by_put)]
     pub bmc: Option<Box<Bmc>>,
     /// The server from which it loads its boot file. With `muster` it boots from this cluster, whatever boot server and
-    /// file its reservation, classes and subnet name. A PUT that leaves this out keeps it.
+    /// file its reservation, classes and subnet name.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(extend("examples" = ["muster"]))]
+    #[schemars(extend("examples" = ["muster"]), transform = kept_by_put)]
     pub next_server: Option<NextServer>,
 }
 

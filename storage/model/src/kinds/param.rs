@@ -4,6 +4,7 @@ use serde_json::Value;
 
 use super::{HIDDEN, HelpGroup, Kind};
 use crate::command::Rejection;
+use crate::compat::kept_by_put;
 use crate::records::Sealed;
 use crate::rules::{check_name, invalid};
 use crate::state::State;
@@ -37,9 +38,8 @@ pub struct Param {
     #[schemars(extend("examples" = [true]))]
     pub secure: bool,
     /// Makes it the mark of a purpose: a machine is in use while it has a value of its own that is not empty or false.
-    /// A PUT that leaves this out keeps it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(extend("examples" = [{"text": "a server of database"}]))]
+    #[schemars(extend("examples" = [{"text": "a server of database"}]), transform = kept_by_put)]
     pub purpose: Option<Box<Purpose>>,
 }
 

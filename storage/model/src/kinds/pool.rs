@@ -3,6 +3,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{HelpGroup, Kind, ObjectKind, Reference, Workflow};
 use crate::command::Rejection;
+use crate::compat::kept_by_put;
 use crate::rules::{check_name, invalid};
 use crate::state::State;
 use crate::{ClaimExpiry, MachineClaim};
@@ -25,12 +26,12 @@ pub struct MachinePool {
     pub release_workflow: Option<String>,
     /// The params that claims may set, besides SSH keys and user data. Default: any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(extend("examples" = [["timezone", "packages"]]))]
+    #[schemars(extend("examples" = [["timezone", "packages"]]), transform = kept_by_put)]
     pub claim_params: Option<Vec<String>>,
     /// After how many seconds a new claim expires, which releases its machines. Holders can extend a claim up to this
     /// time from now, as often as they like. Default: a claim expires only if it asks to.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(extend("examples" = [604_800]))]
+    #[schemars(extend("examples" = [604_800]), transform = kept_by_put)]
     pub claim_ttl_secs: Option<u32>,
 }
 

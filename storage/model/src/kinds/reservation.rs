@@ -7,6 +7,7 @@ use uuid::Uuid;
 
 use super::{HelpGroup, Kind, ObjectKind, Reference};
 use crate::command::Rejection;
+use crate::compat::kept_by_put;
 use crate::rules::{check_name, invalid, is_host_name};
 use crate::state::State;
 use crate::values::{Class, Mac, Octets, TextOctets, address};
@@ -52,16 +53,16 @@ pub struct Reservation {
     pub remote_id: Option<TextOctets>,
     /// The host name of the client (DHCP option 12), and its name in DNS.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(extend("examples" = ["leaf1"]))]
+    #[schemars(extend("examples" = ["leaf1"]), transform = kept_by_put)]
     pub name: Option<String>,
     /// Lease time in seconds. Default: that of its classes or its subnet.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(extend("examples" = [86400]))]
+    #[schemars(extend("examples" = [86400]), transform = kept_by_put)]
     pub lease_secs: Option<u32>,
     /// DHCP options, by number or name. They override those of its classes and its subnet. Any client gets a boot file
     /// (67) that is set here.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    #[schemars(extend("examples" = [{"67": "leaf1.cfg"}]))]
+    #[schemars(extend("examples" = [{"67": "leaf1.cfg"}]), transform = kept_by_put)]
     pub options: BTreeMap<String, String>,
     /// The server from which the client loads its boot file.
     #[serde(
@@ -69,24 +70,25 @@ pub struct Reservation {
         skip_serializing_if = "Option::is_none",
         deserialize_with = "address::maybe"
     )]
-    #[schemars(extend("examples" = ["10.77.0.9"]))]
+    #[schemars(extend("examples" = ["10.77.0.9"]), transform = kept_by_put)]
     pub next_server: Option<Ipv4Addr>,
     /// Further MACs of the client, such as those of its Ethernet and Wi-Fi NICs. The one that asks takes the address from
     /// the others, which are not told. So never use two of them at the same time.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[schemars(extend("examples" = [["52:54:00:00:00:51"]]))]
+    #[schemars(extend("examples" = [["52:54:00:00:00:51"]]), transform = kept_by_put)]
     pub other_macs: Vec<Mac>,
     /// The field `file` of the reply, where it is to differ from option 67. Default: option 67.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(extend("examples" = ["pxelinux.0"]))]
+    #[schemars(extend("examples" = ["pxelinux.0"]), transform = kept_by_put)]
     pub boot_file: Option<String>,
     /// Names by which classes give the same settings to many reservations.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[schemars(extend("examples" = [["storage"]]))]
+    #[schemars(extend("examples" = [["storage"]]), transform = kept_by_put)]
     pub groups: Vec<String>,
     /// Classes for its client alone. They count before those of the subnet, and have no pools.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(extend("examples" = [[{"name": "ipxe", "match": {"user_classes": ["iPXE"]}, "options": {"67": "m1.ipxe"}}]]))]
+    #[schemars(transform = kept_by_put)]
     pub classes: Vec<Class>,
 }
 

@@ -13,6 +13,7 @@ use serde::{Deserialize, Serialize};
 use super::bootenv::HOLD;
 use super::{HelpGroup, Kind, ObjectKind, Reference, Role, Zone};
 use crate::command::Rejection;
+use crate::compat::kept_by_put;
 use crate::rules::{check_attempts, invalid, is_host};
 use crate::state::State;
 use crate::values::Class;
@@ -106,38 +107,38 @@ pub struct Settings {
     )]
     #[schemars(with = "Option<Vec<String>>", extend("examples" = [["10.77.0.10/24"]]))]
     pub service_addresses: Option<Vec<Ipv4Net>>,
-    /// DHCP options and classes for all subnets. A PUT that leaves this out keeps it.
+    /// DHCP options and classes for all subnets.
     #[serde(default, skip_serializing_if = "SiteDhcp::is_empty")]
     #[schemars(extend("examples" = [{"options": {"ntp-servers": "10.77.0.1"}}]))]
+    #[schemars(transform = kept_by_put)]
     pub dhcp: SiteDhcp,
-    /// The DNS servers that nodes ask for names outside the zones, for clients in the subnets. A PUT that leaves this
-    /// out keeps it.
+    /// The DNS servers that nodes ask for names outside the zones, for clients in the subnets.
     #[serde(
         default,
         skip_serializing_if = "Vec::is_empty",
         deserialize_with = "crate::values::address::addresses"
     )]
-    #[schemars(extend("examples" = [["192.0.2.53"]]))]
+    #[schemars(extend("examples" = [["192.0.2.53"]]), transform = kept_by_put)]
     pub dns_forwarders: Vec<Ipv4Addr>,
     /// Whether a request is refused that would erase, delete or hand on a machine that is in use, unless it names the
-    /// machine in `override_in_use`. A PUT that leaves this out keeps it.
+    /// machine in `override_in_use`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    #[schemars(extend("examples" = [true]))]
+    #[schemars(extend("examples" = [true]), transform = kept_by_put)]
     pub protect_in_use: bool,
-    /// Whether the serial consoles of machines are recorded during installs. A PUT that leaves this out keeps it.
+    /// Whether the serial consoles of machines are recorded during installs.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    #[schemars(extend("examples" = [true]))]
+    #[schemars(extend("examples" = [true]), transform = kept_by_put)]
     pub record_consoles: bool,
     /// The longest IP packet that TFTP sends, 576 to 1500 bytes. Set it if a tunnel lies between the nodes and the
-    /// machines. A PUT that leaves this out keeps it.
+    /// machines.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(extend("examples" = [1420]))]
+    #[schemars(extend("examples" = [1420]), transform = kept_by_put)]
     pub tftp_mtu: Option<u16>,
     /// Whether a node without a quorum gives leases of two minutes for reservations by `mac`. Set it if the hosts or
     /// switches of the nodes need DHCP to start. The address of a changed reservation then stays blocked until all nodes
-    /// have the change, and those leases have ended. A PUT that leaves this out keeps it.
+    /// have the change, and those leases have ended.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    #[schemars(extend("examples" = [true]))]
+    #[schemars(extend("examples" = [true]), transform = kept_by_put)]
     pub reservations_without_quorum: bool,
 }
 

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{HelpGroup, Kind, ObjectKind, Reference};
 use crate::command::Rejection;
+use crate::compat::kept_by_put;
 use crate::rules::{check_name, invalid};
 use crate::state::State;
 use crate::values::{Class, Loaders, Pool, address};
@@ -102,38 +103,37 @@ pub struct Subnet {
     #[schemars(extend("examples" = [true]))]
     pub router_advertisement: bool,
     /// Whether machines that nobody knows boot the discovery system here, in place of the setting `unknown_bootenv`.
-    /// A PUT that leaves this out keeps it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    #[schemars(extend("examples" = [true]))]
+    #[schemars(extend("examples" = [true]), transform = kept_by_put)]
     pub discovery: bool,
     /// Whether all clients get `next_server` and options 66 and 67, as from other DHCP servers. Otherwise only firmware
     /// and boot loaders get them, and clients that a class or a reservation names.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    #[schemars(extend("examples" = [true]))]
+    #[schemars(extend("examples" = [true]), transform = kept_by_put)]
     pub boot_data_for_all: bool,
     /// The field `file` of the reply, where it is to differ from option 67. Default: option 67.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schemars(extend("examples" = ["pxelinux.0"]))]
+    #[schemars(extend("examples" = ["pxelinux.0"]), transform = kept_by_put)]
     pub boot_file: Option<String>,
     /// Whether firmware gets an address in option 66 as it is set. Without this it gets that of `next_server` there.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    #[schemars(extend("examples" = [true]))]
+    #[schemars(extend("examples" = [true]), transform = kept_by_put)]
     pub keep_option_66: bool,
     /// DHCP options, by number or name, that clients get even if they do not request them. The value may be set at any
     /// level, and a client for which none is set gets nothing.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[schemars(extend("examples" = [["150"]]))]
+    #[schemars(extend("examples" = [["150"]]), transform = kept_by_put)]
     pub always_send: Vec<String>,
     /// Whether a new device on a switch port takes over the address that is reserved for this port, if the device that
     /// holds it no longer answers. Only for ports with one device each.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    #[schemars(extend("examples" = [true]))]
+    #[schemars(extend("examples" = [true]), transform = kept_by_put)]
     pub port_takeover: bool,
     /// Whether clients get boot data exactly as it is set, as from other DHCP servers. Then `next_server` and option 66
     /// do not stand in for each other, and iPXE gets its boot file even if that is a build of iPXE. It has no effect on
     /// clients for which Muster chooses the boot file.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    #[schemars(extend("examples" = [true]))]
+    #[schemars(extend("examples" = [true]), transform = kept_by_put)]
     pub exact_boot_data: bool,
 }
 

@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 use super::workflow::against_selector;
 use super::{HelpGroup, Kind};
 use crate::command::Rejection;
+use crate::compat::kept_by_put;
 use crate::expression::{SelectorSyntax, check_placeholders};
 use crate::records::Output;
 use crate::rules::{check_name, check_timeout, invalid};
@@ -70,7 +71,7 @@ pub struct Task {
     pub profile: Option<String>,
     /// Whether a job with this task locks `profile` until the job ends. Other jobs that would lock it are refused.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    #[schemars(extend("examples" = [true]))]
+    #[schemars(extend("examples" = [true]), transform = kept_by_put)]
     pub locks_profile: bool,
     /// Selectors of other machines. The script sees those of each as `groups.NAME`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]

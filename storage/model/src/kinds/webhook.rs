@@ -5,6 +5,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{HIDDEN, HelpGroup, Kind, SecretField, User};
 use crate::command::Rejection;
+use crate::compat::kept_by_put;
 use crate::records::Sealed;
 use crate::rules::{check_name, invalid};
 use crate::state::State;
@@ -55,10 +56,10 @@ pub struct Webhook {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(extend("examples" = ["slack"]))]
     pub format: Option<WebhookFormat>,
-    /// More headers for each request, such as a token. Their values are stored encrypted, and no answer shows them. A
-    /// PUT that leaves this out keeps them.
+    /// More headers for each request, such as a token. Their values are stored encrypted, and no answer shows them.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(extend("examples" = [{"Authorization": "Bearer a-long-random-text"}]))]
+    #[schemars(transform = kept_by_put)]
     pub headers: BTreeMap<String, String>,
     /// The values of the headers, encrypted, by [`Webhook::sealed_name`]. Since schema 7.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]

@@ -9,7 +9,7 @@ use super::row::{Row, RowKey};
 use super::table::{Context, State};
 use crate::command::{Command, Effect, Entry, Outcome, Proposal, Rejection};
 use crate::event::{Action, Change, Subject};
-use crate::{Applied, BootReport, NodeId, Revision, Step, Timestamp, Verdict};
+use crate::{Applied, BootReport, Feature, NodeId, Revision, Step, Timestamp, Verdict};
 
 /// How many characters of a callback its event has. The last callback of each machine is also stored completely,
 /// while there is room.
@@ -71,7 +71,7 @@ impl State {
         let command = &proposal.command;
         self.check_author(context, command)?;
         self.check_revision(proposal.if_match, command)?;
-        let risks = match self.knows_uses() {
+        let risks = match self.supports(Feature::MachineUses) {
             true => self.risks(command, context.actor),
             false => Vec::new(),
         };
@@ -281,7 +281,7 @@ impl State {
             (
                 Command::Put { object, .. } | Command::Apply { object, .. },
                 Rejection::Conflict(why),
-            ) if self.schema() >= 3 => {
+            ) if self.supports(Feature::ObjectChecks) => {
                 Rejection::Conflict(format!("{} `{}`: {why}", object.kind(), object.key()))
             }
             (_, rejection) => rejection,

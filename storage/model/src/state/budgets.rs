@@ -10,7 +10,7 @@ use super::table::State;
 use crate::command::{Bind, Rejection};
 use crate::event::Subject;
 use crate::rules::invalid;
-use crate::{Machine, Object, ObjectKind, Octets, User, cost};
+use crate::{Feature, Machine, Object, ObjectKind, Octets, User, cost};
 
 const MIB: u64 = 1 << 20;
 
@@ -262,14 +262,9 @@ impl State {
         self.spent.0[budget as usize]
     }
 
-    /// Whether the schema of the cluster has budgets.
-    pub(super) fn has_budgets(&self) -> bool {
-        self.schema() >= 6
-    }
-
     /// Whether more than a budget is spent.
     pub(super) fn is_overspent(&self, budget: Budget) -> bool {
-        self.has_budgets() && self.spent(budget) > budget.size()
+        self.supports(Feature::Budgets) && self.spent(budget) > budget.size()
     }
 
     /// Refuses to replace rows of the cost `freed` with rows of the cost `needed`, if these are larger and do not fit.
@@ -281,7 +276,7 @@ impl State {
     ) -> Result<(), Rejection> {
         let growth = needed.saturating_sub(freed);
         let left = budget.size().saturating_sub(self.spent(budget));
-        if growth <= left || !self.has_budgets() {
+        if growth <= left || !self.supports(Feature::Budgets) {
             return Ok(());
         }
         Err(Rejection::Conflict(format!(
@@ -298,7 +293,7 @@ impl State {
         old: Option<&Object>,
         new: &Object,
     ) -> Result<(), Rejection> {
-        if !self.has_budgets() {
+        if !self.supports(Feature::Budgets) {
             return Ok(());
         }
         let freed = old.map_or(0, row_cost);

@@ -28,7 +28,8 @@ use crate::event::{Action, Subject};
 use crate::journal::Act;
 use crate::rules::not_found;
 use crate::{
-    Actor, Machine, MachineClaim, MachinePool, ObjectKind, PoolExit, PoolPhase, Pooled, Revision,
+    Actor, Feature, Machine, MachineClaim, MachinePool, ObjectKind, PoolExit, PoolPhase, Pooled,
+    Revision,
 };
 
 impl State {
@@ -260,7 +261,7 @@ impl State {
 
     /// Takes a machine out of its pool, and ends all of its boot tokens.
     fn leave_pool(&mut self, context: Context<'_>, machine: Uuid) {
-        if self.knows_uses() && self.pooled(machine).is_some() {
+        if self.supports(Feature::MachineUses) && self.pooled(machine).is_some() {
             let exit = PoolExit {
                 machine,
                 revision: context.revision,

@@ -21,8 +21,8 @@ use super::table::{Context, State};
 use crate::command::{DiscoveryCommand, Effect, Rejection};
 use crate::event::{Action, Subject};
 use crate::{
-    Discovered, DiscoveryReport, Expected, FormerMark, Hardware, HardwareChange, Inventory, Mac,
-    Machine, Mark, Tally, Timestamp,
+    Discovered, DiscoveryReport, Expected, Feature, FormerMark, Hardware, HardwareChange,
+    Inventory, Mac, Machine, Mark, Tally, Timestamp,
 };
 
 /// The bootenv in which a machine says what it is made of, and waits.
@@ -109,7 +109,7 @@ impl State {
             .tallies
             .get(NEW)
             .map_or(0, |it| it.within(60, now));
-        let per_minute = match self.schema() >= 6 {
+        let per_minute = match self.supports(Feature::Budgets) {
             true => DISCOVERED_PER_MINUTE,
             false => DISCOVERED_PER_MINUTE_OF_SCHEMA_5,
         };
@@ -229,7 +229,7 @@ impl State {
             counts: Vec::new(),
         });
         tally.add(secs, now);
-        if self.has_budgets() {
+        if self.supports(Feature::Budgets) {
             self.drop_old_tallies(now);
         }
         self.put(RowKey::Tally(rule.to_owned()), Some(Row::Tally(tally)));
@@ -275,7 +275,7 @@ impl State {
             }
             let (old, new) = (&known.sighting.hardware, &sighting.hardware);
             changes = known.changes;
-            changes.extend(match self.knows_shared_marks() {
+            changes.extend(match self.supports(Feature::SharedMarks) {
                 true => differences(&old.respelled_as(new), new, seen_at),
                 false => differences(old, new, seen_at),
             });
@@ -316,7 +316,7 @@ impl State {
         old: Option<&Machine>,
         new: Option<&Machine>,
     ) -> Result<(), Rejection> {
-        if self.schema() < 5 {
+        if !self.supports(Feature::Discovery) {
             return Ok(());
         }
         let user = &context.actor.0;

@@ -53,16 +53,9 @@ use super::table::{Context, Meta, State};
 use crate::command::{Effect, JobCommand, JobOrder, Rejection};
 use crate::event::{Action, Subject};
 use crate::{
-    Actor, Agents, Job, JobPhase, JobStatus, Machine, Output, OutputValue, Run, RunChange,
+    Actor, Agents, Feature, Job, JobPhase, JobStatus, Machine, Output, OutputValue, Run, RunChange,
     RunPhase, SelectorSyntax, Sha256, Timestamp,
 };
-
-/// The first schema in which a step with `at_once` is one place, and `one` is chosen when its turn comes.
-const PLACES: u16 = 6;
-
-/// The first schema in which a command can inspect a failed machine, a step that waits for its agent can be skipped, and
-/// a delegate that has declined or failed a step is avoided.
-const RECOVERY: u16 = 7;
 
 /// For how long a job is kept after its end, in seconds.
 const KEPT_SECS: u64 = 30 * 24 * 3600;
@@ -176,16 +169,6 @@ impl State {
     /// How new workflows and jobs read their selectors.
     pub fn selector_syntax(&self) -> SelectorSyntax {
         SelectorSyntax::of_schema(self.schema())
-    }
-
-    /// Whether the schema of the cluster has the rules of [`PLACES`].
-    fn has_slot_rules(&self) -> bool {
-        self.schema() >= PLACES
-    }
-
-    /// Whether the schema of the cluster has the rules of [`RECOVERY`].
-    fn has_recovery_rules(&self) -> bool {
-        self.schema() >= RECOVERY
     }
 
     /// The number of the next job.
@@ -325,7 +308,7 @@ impl State {
             .find(|it| !it.phase.is_open())?;
         let is_full =
             jobs.len() > KEPT_MAX.0 || runs.len() > KEPT_MAX.1 || *log_octets > KEPT_MAX.2;
-        let is_costly = self.has_budgets() && self.spent(Budget::Jobs) > KEPT_COST_MAX;
+        let is_costly = self.supports(Feature::Budgets) && self.spent(Budget::Jobs) > KEPT_COST_MAX;
         (is_full || is_costly || oldest.since.plus_secs(KEPT_SECS) <= now).then_some(oldest.job)
     }
 

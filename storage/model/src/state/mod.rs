@@ -34,7 +34,6 @@ pub use deduplication::{
 pub use dhcp::class::{Layer, LayerSource};
 pub use dhcp::classified::Classified;
 pub use dhcp::fixed::{Fixed, addresses_in};
-pub use dhcp::ipv6::IPV6_SCHEMA;
 pub use dhcp::lease_import::{Adoption, Move};
 pub use dhcp::offer::{Claim, Grant, Offer, PoolUsage};
 pub use dhcp::ports::TakenPort;

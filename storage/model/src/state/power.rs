@@ -21,8 +21,8 @@ use crate::command::{Claimant, Effect, PowerCommand, Rejection};
 use crate::event::{Action, Subject};
 use crate::rules::{check_name, invalid};
 use crate::{
-    Alert, AlertKind, Batch, BmcChange, BmcIdentity, Ended, Machine, NodeId, Power, PowerAction,
-    PowerOrder, PowerPhase, PowerStep, Reading, Turn,
+    Alert, AlertKind, Batch, BmcChange, BmcIdentity, Ended, Feature, Machine, NodeId, Power,
+    PowerAction, PowerOrder, PowerPhase, PowerStep, Reading, Turn,
 };
 
 /// Why a cluster that was restored does not act.
@@ -200,7 +200,7 @@ impl State {
                     install: install.map(|it| (it.order, 1)),
                     ..order
                 };
-                if self.records_transitions() {
+                if self.supports(Feature::AuditedTransitions) {
                     self.abandon_power(context, uuid, "another power action has replaced it");
                 }
                 self.write_power(
@@ -478,7 +478,7 @@ impl State {
 
     /// Keeps a restored cluster from acting. What its backup says about machines may be old.
     pub(super) fn pause(&mut self, context: Context<'_>) {
-        if self.schema() < 5 {
+        if !self.supports(Feature::Jobs) {
             return;
         }
         self.set_paused(true);

@@ -15,9 +15,6 @@ use serde_json::Value;
 use super::table::State;
 use crate::{Job, Machine, Object, PoolPhase, Pooled, Purpose, Task, Workflow};
 
-/// The first schema whose rules ask who uses a machine.
-const SCHEMA: u16 = 7;
-
 /// The most characters of the value of a purpose that messages show.
 const VALUE_SHOWN_MAX: usize = 100;
 
@@ -57,11 +54,6 @@ pub enum MachineUse {
 }
 
 impl State {
-    /// Whether the schema of the cluster has the rules that ask who uses a machine.
-    pub fn knows_uses(&self) -> bool {
-        self.schema() >= SCHEMA
-    }
-
     /// All uses of a machine. It is in use unless there are none.
     pub fn uses_of(&self, machine: &Machine) -> Vec<MachineUse> {
         let mut uses = Vec::new();

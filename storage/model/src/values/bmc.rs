@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{BmcSsh, Mac, Sha256};
 use crate::command::Rejection;
+use crate::compat::kept_by_put;
 use crate::records::Sealed;
 use crate::rules::{invalid, is_host};
 
@@ -42,10 +43,10 @@ pub struct Bmc {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(extend("examples" = ["6923dd1bc0460082c5d55a831908c24a282860b7f1cd6c2b79cf1bc8857c639c"]))]
     pub certificate: Option<Sha256>,
-    /// Reach the serial console by SSH instead of IPMI. A change needs the password again. A PUT that leaves this out
-    /// keeps it.
+    /// Reach the serial console by SSH instead of IPMI. A change needs the password again.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(extend("examples" = [{"vendor": "dell", "host_key": "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIGvtZgmKrbmPVWEL9xlz1s+HusWY/hX9ShygBXZvKnWG"}]))]
+    #[schemars(transform = kept_by_put)]
     pub ssh: Option<Box<BmcSsh>>,
 }
 

@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{MacPattern, Pool, TextOctets, address};
 use crate::command::Rejection;
+use crate::compat::kept_by_put;
 use crate::rules::{check_name, invalid};
 
 /// The field `file` has 128 bytes, and ends with a zero (RFC 2131 §2).
@@ -187,7 +188,7 @@ pub struct Condition {
     pub groups: Vec<String>,
     /// A feature with which the client's iPXE was built (a sub-option of DHCP option 175): 19 is HTTP, 20 HTTPS, 36 EFI.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    #[schemars(extend("examples" = [[19]]))]
+    #[schemars(extend("examples" = [[19]]), transform = kept_by_put)]
     pub ipxe_features: Vec<u8>,
 }
 

@@ -1,8 +1,7 @@
 //! What holds for users, roles, providers and webhooks, whoever writes them and however. Since schema 4.
 
-use crate::access::{ADMIN, SCHEMA};
+use crate::access::ADMIN;
 use crate::journal::{Proof, Receiver, Stream};
-use crate::schema;
 use crate::state::audit::journal::TAIL_OCTETS_MAX;
 use crate::state::budgets::{Budget, row_cost};
 use crate::state::row::{Row, RowKey};
@@ -11,6 +10,7 @@ use crate::{
     Command, Listed as _, Machine, Object, ObjectKind, Record, Rejection, Role, Session, Settings,
     SiteDhcp, Token, User, Webhook,
 };
+use crate::{Feature, schema};
 
 impl State {
     /// An object with the fields filled in that a write may leave out. So a program that knows no roles removes none.
@@ -23,7 +23,7 @@ impl State {
                     .map(|it| it.uuid)
                     .unwrap_or_default();
             }
-            _ if !self.has_roles() => {}
+            _ if !self.supports(Feature::Roles) => {}
             Object::User(user) => {
                 let known = self.user(&user.name);
                 let roles = known.map_or_else(
@@ -45,7 +45,7 @@ impl State {
                     dns_forwarders: Vec::new(),
                     ..Settings::clone(settings)
                 };
-                if known.default_roles.is_some() && schema::needs(&sent) < SCHEMA {
+                if known.default_roles.is_some() && !Feature::Roles.is_in(schema::needs(&sent)) {
                     (settings.site_names, settings.balancers) = (known.site_names, known.balancers);
                     (settings.journal, settings.syslog) = (known.journal, known.syslog);
                 }
@@ -71,7 +71,9 @@ impl State {
     pub fn merged(&self, object: &Object, actor: &str) -> Object {
         let mut object = object.clone();
         match &mut object {
-            Object::User(user) if self.has_roles() && self.user(&user.name).is_some() => {
+            Object::User(user)
+                if self.supports(Feature::Roles) && self.user(&user.name).is_some() =>
+            {
                 user.roles.get_or_insert_default();
             }
             Object::Settings(settings) => {
@@ -94,7 +96,7 @@ impl State {
     pub(in crate::state) fn store_built_in_roles(&mut self, context: Context<'_>) {
         let all = Role::built_in()
             .into_iter()
-            .chain((self.schema() >= 5).then(Role::job_operator));
+            .chain((self.supports(Feature::Jobs)).then(Role::job_operator));
         for role in Vec::from_iter(all.filter(|it| self.get::<Role>(&it.name).is_none())) {
             let key = RowKey::Object(ObjectKind::Role, role.name.clone());
             let (revision, at) = (context.revision, context.at);
@@ -216,7 +218,7 @@ impl State {
                 self.end_sessions(&old.issuer, None, None);
             }
             (_, Some(Object::Param(old)))
-                if self.has_roles() && old.secure && !self.is_secure(key) =>
+                if self.supports(Feature::Roles) && old.secure && !self.is_secure(key) =>
             {
                 if !self.journal.former_secrets.contains_key(key) {
                     self.check_room(Budget::FormerSecrets, 0, row_cost(&key))?;

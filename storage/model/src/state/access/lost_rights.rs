@@ -11,10 +11,7 @@ use uuid::Uuid;
 use crate::access::{ADMIN, Rights, Scope, Target, Verb};
 use crate::state::row::{Row, RowKey};
 use crate::state::table::{Context, State};
-use crate::{Actor, InstallPhase, Job, Machine, Object, PowerPhase, Run, User};
-
-/// The first schema with these rules.
-const SCHEMA: u16 = 6;
+use crate::{Actor, Feature, InstallPhase, Job, Machine, Object, PowerPhase, Run, User};
 
 /// The names of users that no longer exist.
 type Deleted = BTreeSet<String>;
@@ -39,14 +36,10 @@ pub(in crate::state) fn can_lose_rights(actor: &Actor) -> bool {
 }
 
 impl State {
-    /// Whether the schema of the cluster has these rules.
-    pub(in crate::state) fn ends_with_rights(&self) -> bool {
-        self.schema() >= SCHEMA
-    }
-
     /// The user of a proposal, to be stored with what it starts.
     pub(in crate::state) fn starter(&self, context: Context<'_>) -> Option<Actor> {
-        let is_user = self.ends_with_rights() && self.user(&context.actor.0).is_some();
+        let is_user =
+            self.supports(Feature::WorkEndsWithPermission) && self.user(&context.actor.0).is_some();
         is_user.then(|| context.actor.clone())
     }
 
@@ -58,7 +51,7 @@ impl State {
         runs: impl Iterator<Item = &'a Run>,
     ) -> bool {
         let may = |rights: &Rights| rights.check_steps(self, job, runs).is_ok();
-        self.ends_with_rights() && self.has_lost(actor, &Deleted::new(), may)
+        self.supports(Feature::WorkEndsWithPermission) && self.has_lost(actor, &Deleted::new(), may)
     }
 
     /// Those of these machines on which a user may run scripts. Their labels may have changed since an order.
@@ -95,7 +88,7 @@ impl State {
 
     /// Ends what rests on the rights that the present proposal has taken away.
     pub(in crate::state) fn follow_rights(&mut self, context: Context<'_>) {
-        if !self.ends_with_rights() {
+        if !self.supports(Feature::WorkEndsWithPermission) {
             return;
         }
         let changed = self.changed_rights();
@@ -120,7 +113,9 @@ impl State {
         let mut changed = Changed::default();
         for (_, before) in &self.undo {
             match before {
-                Some(Row::Meta(old)) => changed.schema |= old.schema < SCHEMA,
+                Some(Row::Meta(old)) => {
+                    changed.schema |= !Feature::WorkEndsWithPermission.is_in(old.schema)
+                }
                 Some(Row::Object(old)) => self.note_change(&old.object, &mut changed),
                 _ => {}
             }

@@ -13,11 +13,9 @@ use crate::journal::{Act, Body, Ending, LeasePeriod, Proof, Stream};
 use crate::state::row::{Row, RowKey};
 use crate::state::table::{Context, State};
 use crate::{
-    Command, Effect, JobPhase, Lease, LeaseState, Object, ObjectKind, Revision, RunChange, RunPhase,
+    Command, Effect, Feature, JobPhase, Lease, LeaseState, Object, ObjectKind, Revision, RunChange,
+    RunPhase,
 };
-
-/// The first schema with the stream of machines, the params of orders, and an entry for each sign-on by a provider.
-pub(super) const FULLER: u16 = 6;
 
 impl Context<'_> {
     pub fn act(&self, action: &str, kind: &str, key: &str) -> Act {
@@ -29,7 +27,9 @@ impl State {
     pub(in crate::state) fn append_act(&mut self, context: Context<'_>, act: Act) {
         let stream = match (&act.subject, act.outcome) {
             (Some(subject), _) if matches!(**subject, Subject::Alert(_)) => Stream::Alerts,
-            (_, Ending::Done) if self.schema() >= FULLER && is_fetch(&act) => Stream::Machines,
+            (_, Ending::Done) if self.supports(Feature::DetailedAudit) && is_fetch(&act) => {
+                Stream::Machines
+            }
             (_, Ending::Done) => Stream::Audit,
             (_, Ending::Refused | Ending::Failed) => Stream::Refusals,
         };
@@ -45,7 +45,7 @@ impl State {
 
     /// Records a proposal that was applied.
     pub(in crate::state) fn audit(&mut self, context: Context<'_>, command: &Command) {
-        if !self.has_roles() {
+        if !self.supports(Feature::Roles) {
             return;
         }
         if let Command::SetTimeBack { to } = command {
@@ -92,7 +92,7 @@ impl State {
         before: &RowsBefore<'_>,
         of_command: Option<&Act>,
     ) -> Vec<Act> {
-        if self.records_transitions() {
+        if self.supports(Feature::AuditedTransitions) {
             return self.acts_of_transitions(context, before, of_command);
         }
         self.changes
@@ -102,7 +102,7 @@ impl State {
     }
 
     fn append_acts(&mut self, context: Context<'_>, command: &Command, acts: Vec<Act>) {
-        let is_fuller = self.schema() >= FULLER;
+        let is_fuller = self.supports(Feature::DetailedAudit);
         let moved = self.changes.iter().filter_map(|it| match &it.subject {
             Subject::Run(run) => Some(run.machine),
             _ => None,
@@ -135,7 +135,7 @@ impl State {
 
     /// Records a pause that no command has asked for, with its reason, in the schemas that do not record every pause.
     pub(in crate::state) fn audit_hold(&mut self, context: Context<'_>, job: u64) {
-        if !self.records_transitions()
+        if !self.supports(Feature::AuditedTransitions)
             && let Some(status) = self.jobs.statuses.get(&job).cloned()
         {
             let detail = status.why.clone();
@@ -189,7 +189,7 @@ impl State {
                 },
                 _ => return None,
             },
-            Command::SignOn { token, .. } if self.schema() >= FULLER => {
+            Command::SignOn { token, .. } if self.supports(Feature::DetailedAudit) => {
                 context.act("signed_on", "user", &token.user)
             }
             Command::Job(it) => return self.act_of_job_command(context, it),
@@ -231,7 +231,7 @@ impl State {
         let mut act = context.act(action, "agent", &machine.name);
         // The proposal cannot say so: with this proof, its actor would have to be a user.
         if let (JobCommand::Enroll { .. }, Some(origin)) = (command, &mut act.origin)
-            && self.schema() >= FULLER
+            && self.supports(Feature::DetailedAudit)
         {
             origin.proof = Proof::Token;
         }
@@ -289,7 +289,11 @@ impl State {
                 self.run_of(change.job, change.machine)?.message()
             }
             // Its last message is about an earlier step.
-            RunPhase::Asking | RunPhase::Cancelled if self.records_transitions() => "",
+            RunPhase::Asking | RunPhase::Cancelled
+                if self.supports(Feature::AuditedTransitions) =>
+            {
+                ""
+            }
             _ => return None,
         };
         let detail = format!("job {}, {}: {message}", job.id, job.work(change.step)?);

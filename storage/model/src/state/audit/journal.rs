@@ -6,7 +6,7 @@ use std::sync::Arc;
 use crate::journal::{Act, Body, Delivery, JournalEntry, JournalFile, Receiver, Stream, TailEntry};
 use crate::state::row::{Digest, Row, RowKey};
 use crate::state::table::{Context, Meta, State};
-use crate::{Effect, Octets, Rejection, Revision, Sha256, Timestamp};
+use crate::{Effect, Feature, Octets, Rejection, Revision, Sha256, Timestamp};
 
 /// The most bytes in the tail of a stream. It grows so large only if no files can be written for a long time. Then users
 /// can write nothing more into the audit record, and the other streams lose their oldest entries.
@@ -92,7 +92,7 @@ impl State {
     /// The streams that the schema of the cluster has.
     pub fn streams(&self) -> Vec<Stream> {
         let all = Stream::ALL.into_iter();
-        all.filter(|it| *it != Stream::Machines || self.schema() >= 6)
+        all.filter(|it| *it != Stream::Machines || self.supports(Feature::DetailedAudit))
             .collect()
     }
 
@@ -151,7 +151,7 @@ impl State {
 
     /// The meta row at a later time.
     pub(in crate::state) fn meta_at(&self, time: Timestamp) -> Meta {
-        let jumps = self.has_roles() && time.secs_since(self.meta.time) > JUMP_SECS;
+        let jumps = self.supports(Feature::Roles) && time.secs_since(self.meta.time) > JUMP_SECS;
         Meta {
             time,
             jumped_at: jumps.then_some(time).or(self.meta.jumped_at),

@@ -4,13 +4,13 @@ use std::collections::BTreeMap;
 
 use serde_json::Value;
 
-use super::entries::{FULLER, about};
+use super::entries::about;
 use crate::access::Target;
 use crate::event::Subject;
 use crate::journal::Act;
 use crate::state::row::{Row, RowKey};
 use crate::state::table::{Context, State};
-use crate::{Job, Listed as _, Machine, Object, ObjectKind, Record, Token};
+use crate::{Feature, Job, Listed as _, Machine, Object, ObjectKind, Record, Token};
 
 impl State {
     pub(super) fn act_of_row(
@@ -65,13 +65,13 @@ impl State {
                     )
                 })
             }
-            _ if self.records_transitions() => None,
+            _ if self.supports(Feature::AuditedTransitions) => None,
             (key, before) => self.act_of_net_transition(context, key, before),
         }
     }
 
     fn recorded_params(&self, job: &Job) -> BTreeMap<String, Value> {
-        if self.schema() < FULLER {
+        if !self.supports(Feature::DetailedAudit) {
             return BTreeMap::new();
         }
         let mut params = job.params.clone();

@@ -15,9 +15,6 @@ use crate::{
     RunPhase, Work,
 };
 
-/// The first schema that records every transition. Older ones compare a row before a proposal with the row after it.
-const SCHEMA: u16 = 7;
-
 /// The rows that a proposal has written, as they were before it.
 pub(super) type RowsBefore<'a> = BTreeMap<&'a RowKey, Option<&'a Row>>;
 
@@ -30,11 +27,6 @@ struct Transition {
 }
 
 impl State {
-    /// Whether the schema of the cluster has the rules of [`SCHEMA`].
-    pub(in crate::state) fn records_transitions(&self) -> bool {
-        self.schema() >= SCHEMA
-    }
-
     /// The entries for the changes of a proposal, in the order in which they happened. None of them repeats
     /// `of_command`, the entry for the command itself.
     pub(super) fn acts_of_transitions(
@@ -71,7 +63,7 @@ impl State {
         acts
     }
 
-    /// Before [`SCHEMA`]: the one entry for all that a proposal has done to a row of a machine.
+    /// Before `Feature::AuditedTransitions`: the one entry for all that a proposal has done to a row of a machine.
     pub(super) fn act_of_net_transition(
         &self,
         context: Context<'_>,

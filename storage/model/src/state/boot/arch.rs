@@ -9,7 +9,7 @@ use super::timeline::empty;
 use crate::command::{Command, Effect};
 use crate::state::row::{Row, RowKey};
 use crate::state::table::State;
-use crate::{Arch, Machine};
+use crate::{Arch, Feature, Machine};
 
 /// The param that says the architecture of a machine.
 const ARCHITECTURE: &str = "architecture";
@@ -33,7 +33,7 @@ impl State {
     fn reported_arch(&self, machine: &Machine) -> Option<Arch> {
         let inventory = self.inventory(machine.uuid)?;
         let said = inventory.sighting.hardware.arch.parse().ok();
-        said.filter(|_| self.schema() >= 7)
+        said.filter(|_| self.supports(Feature::DiscoveredArch))
     }
 
     /// Why a machine cannot follow its plan if it turns out to have this architecture: its bootenv has no medium for it.
@@ -53,7 +53,7 @@ impl State {
     /// The write that stores what the firmware of a machine says. None if that is known already, or if older nodes
     /// could not read it.
     pub fn arch_news(&self, machine: &Machine, arch: Arch) -> Option<Command> {
-        let is_new = self.schema() >= 3 && self.seen_arch(machine) != Some(arch);
+        let is_new = self.supports(Feature::FirmwareArch) && self.seen_arch(machine) != Some(arch);
         let machine = machine.uuid;
         is_new.then_some(Command::SawArch { machine, arch })
     }

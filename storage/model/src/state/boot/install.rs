@@ -15,8 +15,9 @@ use crate::rules::{check_attempts, invalid, not_found};
 use crate::state::row::{Row, RowKey};
 use crate::state::table::{Context, State};
 use crate::{
-    Alert, AlertKind, Attempt, Bootenv, Content, Ended, Install, InstallPhase, LOCAL, Lock,
-    Machine, MachineClaim, NodeId, Object, ObjectKind, Served, Status, Step, Timestamp, Verdict,
+    Alert, AlertKind, Attempt, Bootenv, Content, Ended, Feature, Install, InstallPhase, LOCAL,
+    Lock, Machine, MachineClaim, NodeId, Object, ObjectKind, Served, Status, Step, Timestamp,
+    Verdict,
 };
 
 /// How long after its last script an attempt can continue, if no node reported that it sent the kernel. After this time
@@ -147,7 +148,8 @@ impl State {
         self.check_unlocked(machine)?;
         self.check_not_being_serviced(uuid)?;
         // A new order takes the place of one that a restore has suspended.
-        let is_in_the_way = |install: &Install| !(self.knows_uses() && install.is_suspended());
+        let is_in_the_way =
+            |install: &Install| !(self.supports(Feature::MachineUses) && install.is_suspended());
         if self.active_install(uuid).is_some_and(is_in_the_way) {
             return Err(Rejection::Conflict(format!(
                 "machine `{0}` is already being installed; to cancel this, run `muster machines cancel {0}`",

@@ -6,8 +6,8 @@ use super::subnet::BootSubnet;
 use crate::state::table::State;
 use crate::state::{DISCOVERY, no_medium};
 use crate::{
-    Bootenv, ClientKey, InitrdSource, Install, Kind as _, LOCAL, Mac, Machine, Object, ObjectKind,
-    Reference, Settings,
+    Bootenv, ClientKey, Feature, InitrdSource, Install, Kind as _, LOCAL, Mac, Machine, Object,
+    ObjectKind, Reference, Settings,
 };
 
 /// A machine that asks what to boot.
@@ -134,7 +134,10 @@ impl State {
         let key = ClientKey::Mac(mac);
         let leased = || {
             let by_mac = self.leases_of(&key).max_by_key(|it| it.updated_at);
-            let by_id = || self.identified_lease(mac).filter(|_| self.schema() >= 6);
+            let by_id = || {
+                self.identified_lease(mac)
+                    .filter(|_| self.supports(Feature::IdentifiedLeases))
+            };
             let lease = by_mac.map(|it| &it.object).or_else(by_id)?;
             self.subnet(&lease.subnet).map(BootSubnet::from)
         };

@@ -11,12 +11,9 @@ use crate::event::{Action, Subject};
 use crate::state::row::{Row, RowKey};
 use crate::state::table::{Context, State};
 use crate::{
-    Alert, AlertKind, BootStep, FACTS_MAX, Fact, LOCAL, NodeId, Seen, Settings, Step, Timeline,
-    Timestamp, UnderWay,
+    Alert, AlertKind, BootStep, FACTS_MAX, Fact, Feature, LOCAL, NodeId, Seen, Settings, Step,
+    Timeline, Timestamp, UnderWay,
 };
-
-/// The first schema whose timelines have the steps of proxy mode, and the reasons for which machines wait.
-pub(in crate::state) const PROXY_SCHEMA: u16 = 7;
 
 /// The most characters of such a reason.
 const REASON_MAX: usize = 300;
@@ -24,7 +21,7 @@ const REASON_MAX: usize = 300;
 impl State {
     /// A step as the schema of the cluster can store it, if it can.
     pub fn storable_step(&self, mut step: Step) -> Option<Step> {
-        let is_current = self.schema() >= PROXY_SCHEMA;
+        let is_current = self.supports(Feature::ProxySteps);
         match &mut step {
             Step::ProxyOffered if !is_current => return None,
             Step::Script { why, .. } if !is_current => why.clear(),
@@ -100,7 +97,8 @@ impl State {
         let Some(boot) = under_way.filter(|_| due) else {
             return Ok(Effect::Done);
         };
-        if self.schema() >= 2 && !boot.is_of(self.awaited(machine).as_deref()) {
+        if self.supports(Feature::LateBootReports) && !boot.is_of(self.awaited(machine).as_deref())
+        {
             // The machine should boot something else now, and may have been off since then.
             self.forget_boot(machine);
             return Ok(Effect::Done);
@@ -210,7 +208,7 @@ impl State {
                     step,
                 };
                 timeline.facts.push(fact.clone());
-                if self.schema() >= 3 {
+                if self.supports(Feature::BootStepEvents) {
                     let subject = Subject::Step(BootStep { machine, fact });
                     self.changed(context, Action::Created, subject);
                 }
@@ -225,7 +223,7 @@ impl State {
     /// Whether a step was reported late, so that it says nothing about the present boot: it belongs to an earlier
     /// boot, or a later step of this boot is already known. Before schema 2, such a step counted.
     fn is_overtaken(&self, timeline: &Timeline, at: Timestamp, step: &Step) -> bool {
-        if self.schema() < 2 {
+        if !self.supports(Feature::LateBootReports) {
             return false;
         }
         let is_script = |step: &Step| matches!(step, Step::Script { .. });

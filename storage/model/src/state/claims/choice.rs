@@ -9,7 +9,7 @@ use crate::command::{ClaimOrder, Rejection};
 use crate::rules::{check_name, invalid, not_found};
 use crate::state::PAUSED;
 use crate::state::table::State;
-use crate::{Actor, ClaimCreation, Machine, MachineClaim, ObjectKind, PoolPhase, Pooled};
+use crate::{Actor, ClaimCreation, Feature, Machine, MachineClaim, ObjectKind, PoolPhase, Pooled};
 
 impl State {
     /// The machines that a claim of this user would get now, beside those that it has.
@@ -131,7 +131,7 @@ impl State {
 
     /// Since schema 7, a param can become secure during a claim, or stop being so. Secrets are compared by name only.
     fn has_same_params(&self, order: &ClaimOrder, claim: &MachineClaim) -> bool {
-        if !self.knows_uses() {
+        if !self.supports(Feature::MachineUses) {
             return order.params == claim.params && order.sealed.keys().eq(claim.sealed.keys());
         }
         let asked = BTreeSet::from_iter(order.params.keys().chain(order.sealed.keys()));

@@ -10,8 +10,8 @@ use crate::state::budgets::{Budget, row_cost, too_costly};
 use crate::state::row::RowKey;
 use crate::state::table::{Context, State};
 use crate::{
-    Actor, ClaimExpiry, Disk, Hardware, MachineClaim, PoolPhase, Pooled, PowerAction, Revision,
-    Sealed,
+    Actor, ClaimExpiry, Disk, Feature, Hardware, MachineClaim, PoolPhase, Pooled, PowerAction,
+    Revision, Sealed,
 };
 
 impl State {
@@ -46,7 +46,7 @@ impl State {
         }
         for machine in chosen {
             // The report of a former holder's failed install is not for this one.
-            if self.knows_uses() && self.reports.contains_key(&machine) {
+            if self.supports(Feature::MachineUses) && self.reports.contains_key(&machine) {
                 self.put(RowKey::Report(machine), None);
             }
             let held = Pooled {
@@ -274,7 +274,7 @@ impl State {
         &self,
         has: impl Fn(&MachineClaim) -> bool,
     ) -> Option<String> {
-        if self.knows_uses() {
+        if self.supports(Feature::MachineUses) {
             return None;
         }
         let claim = self.claims().find(|it| has(it))?;

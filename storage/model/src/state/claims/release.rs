@@ -11,8 +11,8 @@ use crate::state::PAUSED;
 use crate::state::row::{Row, RowKey};
 use crate::state::table::{Context, State};
 use crate::{
-    Actor, Alert, AlertKind, InstallPhase, LOCAL, MachineClaim, MachinePool, NodeId, Object,
-    PoolPhase, Pooled, Revision, RunPhase, Work,
+    Actor, Alert, AlertKind, Feature, InstallPhase, LOCAL, MachineClaim, MachinePool, NodeId,
+    Object, PoolPhase, Pooled, Revision, RunPhase, Work,
 };
 
 impl State {
@@ -131,7 +131,7 @@ impl State {
             failed_install,
             ..pooled
         };
-        if phase == PoolPhase::Failed && self.records_transitions() {
+        if phase == PoolPhase::Failed && self.supports(Feature::AuditedTransitions) {
             // The end of the claim and the failure are two events.
             let begun = Pooled {
                 phase: PoolPhase::Releasing,
@@ -150,7 +150,7 @@ impl State {
 
     /// The bootenv of the last install of a claim, if it has failed. Only a success clears an earlier answer.
     fn failed_install_of(&self, pooled: &Pooled) -> Option<String> {
-        if !self.knows_uses() || !pooled.is_held() {
+        if !self.supports(Feature::MachineUses) || !pooled.is_held() {
             return pooled.failed_install.clone();
         }
         let install = self.install(pooled.machine);
@@ -299,7 +299,7 @@ impl State {
     /// Writes a new phase of a release. A failure raises an alert.
     fn write_release(&mut self, context: Context<'_>, pooled: Pooled) {
         self.write_pooled(context, pooled.clone());
-        if pooled.phase == PoolPhase::Failed && self.records_transitions() {
+        if pooled.phase == PoolPhase::Failed && self.supports(Feature::AuditedTransitions) {
             let alert = Alert {
                 node: NodeId::default(),
                 trouble: AlertKind::ReleaseFailed {
@@ -319,8 +319,9 @@ impl State {
             return self.leave_pool(context, pooled.machine);
         }
         let machine = self.machine_with_uuid(pooled.machine);
-        let by_step =
-            machine.filter(|machine| self.knows_uses() && self.has_bootenv_by_job(machine));
+        let by_step = machine.filter(|machine| {
+            self.supports(Feature::MachineUses) && self.has_bootenv_by_job(machine)
+        });
         let freed = Pooled {
             revision: pooled.revision,
             failed_install: pooled.failed_install.clone(),

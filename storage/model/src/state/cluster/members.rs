@@ -8,11 +8,9 @@ use crate::event::{Action, Subject};
 use crate::state::row::{Row, RowKey};
 use crate::state::table::{ClusterIdentity, Context, Meta, State};
 use crate::{
-    Identifier, JoinToken, Member, NodeId, Object, Record, Settings, Sha256, Timestamp, User,
+    Feature, Identifier, JoinToken, Member, NodeId, Object, Record, Settings, Sha256, Timestamp,
+    User,
 };
-
-/// The versions that support this schema suspend the installs of a backup.
-const SUSPENDS_INSTALLS: u16 = 7;
 
 impl State {
     pub(in crate::state) fn found(
@@ -43,18 +41,20 @@ impl State {
         };
         self.put(RowKey::Meta, Some(Row::Meta(meta)));
         self.write_member(context, member, Action::Created);
-        if self.has_roles() {
+        if self.supports(Feature::Roles) {
             self.store_built_in_roles(context);
         }
         for object in [
-            Object::Settings(Box::new(if self.has_roles() {
+            Object::Settings(Box::new(if self.supports(Feature::Roles) {
                 Settings::with_roles()
             } else {
                 Settings::default()
             })),
             Object::User(User {
                 name: ADMIN.into(),
-                roles: self.has_roles().then(|| vec![ADMIN.to_owned()]),
+                roles: self
+                    .supports(Feature::Roles)
+                    .then(|| vec![ADMIN.to_owned()]),
                 password_hash: founding.admin_password_hash.clone(),
                 ..User::default()
             }),
@@ -97,7 +97,7 @@ impl State {
         };
         self.write_member(context, member, Action::Created);
         // Only the version that restores applies this command, so the rule holds for backups of any schema.
-        if refounding.member.max_schema >= SUSPENDS_INSTALLS {
+        if Feature::SuspendedInstalls.is_in(refounding.member.max_schema) {
             self.suspend_installs();
         }
         self.forget_unconfirmed_nodes();

@@ -8,7 +8,7 @@ use crate::event::{Action, Subject};
 use crate::schema::{self, Corrupt};
 use crate::state::row::{Row, RowKey};
 use crate::state::table::{Context, Meta, State};
-use crate::{Member, Timestamp};
+use crate::{Feature, Member, Timestamp};
 
 impl State {
     /// The present schema of the cluster.
@@ -80,20 +80,23 @@ impl State {
                 found: to,
             });
         }
-        let (had_roles, knew_uses) = (self.has_roles(), self.knows_uses());
+        let (had_roles, knew_uses) = (
+            self.supports(Feature::Roles),
+            self.supports(Feature::MachineUses),
+        );
         let meta = Meta {
             schema: to,
             ..self.meta.clone()
         };
         self.put(RowKey::Meta, Some(Row::Meta(meta)));
         self.note_raisable(context.at);
-        if self.has_roles() {
+        if self.supports(Feature::Roles) {
             self.store_built_in_roles(context);
         }
-        if self.has_roles() && !had_roles {
+        if self.supports(Feature::Roles) && !had_roles {
             self.introduce_roles(context);
         }
-        if self.knows_uses() && !knew_uses {
+        if self.supports(Feature::MachineUses) && !knew_uses {
             self.mark_restored_pools(context);
         }
         self.changed(context, Action::Updated, Subject::Schema(to));

@@ -13,7 +13,9 @@ use crate::command::{Bind, Command, DhcpClient, Effect, Rejection};
 use crate::event::{Action, Subject};
 use crate::state::row::{Row, RowKey};
 use crate::state::table::{Context, State};
-use crate::{ClientKey, Lease, LeaseRule, LeaseState, NodeId, Record, Revision, Subnet, Timestamp};
+use crate::{
+    ClientKey, Feature, Lease, LeaseRule, LeaseState, NodeId, Record, Revision, Subnet, Timestamp,
+};
 
 /// The most leases that one `Expire` or `Reclaim` ends, so that no entry takes long to apply.
 const EXPIRE_MAX: usize = 1000;
@@ -111,7 +113,7 @@ impl State {
             named_at: None,
             came_back_at: None,
         };
-        if self.schema() >= 6 {
+        if self.supports(Feature::LeaseNames) {
             lease.named_at = self.named_at(&lease, running, at).map(Box::new);
             let came_back_at = running.and_then(|running| self.came_back_at(running, client, at));
             lease.came_back_at = came_back_at.map(Box::new);
@@ -336,7 +338,7 @@ impl State {
         let waiting = self
             .returned()
             .take_while(|record| record.revision <= applied_by_all);
-        if self.schema() >= 3 {
+        if self.supports(Feature::ReclaimExceptions) {
             let free = waiting.filter(|record| vouched(record)).take(EXPIRE_MAX);
             let only: Vec<Ipv4Addr> = free.map(|record| record.object.address).collect();
             return (!only.is_empty()).then_some(Command::Reclaim {

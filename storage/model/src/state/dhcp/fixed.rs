@@ -10,7 +10,7 @@ use smallvec::SmallVec;
 
 use crate::command::DhcpClient;
 use crate::state::table::State;
-use crate::{Class, Lease, LeaseState, Mac, Member, Record, Reservation, Subnet};
+use crate::{Class, Feature, Lease, LeaseState, Mac, Member, Record, Reservation, Subnet};
 
 /// Why an address is fixed.
 #[derive(Clone, Copy, Debug)]
@@ -74,7 +74,7 @@ impl State {
             }
             Fixed::Server(_) => false,
         };
-        (withheld && self.schema() >= 3).then_some(fixed)
+        (withheld && self.supports(Feature::FixedAddresses)).then_some(fixed)
     }
 
     pub(in crate::state) fn fixed_on<'a>(
@@ -135,7 +135,7 @@ impl State {
 
     /// The fixed addresses in a subnet. They are never taken from its pools.
     pub(in crate::state) fn fixed_in(&self, subnet: &Subnet) -> FixedAddresses {
-        if self.schema() < 3 {
+        if !self.supports(Feature::FixedAddresses) {
             return FixedAddresses::new();
         }
         let nodes = self.of_nodes().map(|(address, _)| address);
@@ -160,7 +160,7 @@ impl State {
         own: Option<&Arc<Record<Lease>>>,
         reserved: bool,
     ) -> bool {
-        if self.schema() < 3 {
+        if !self.supports(Feature::FixedAddresses) {
             return false;
         }
         // The lease may have ended: a server may have been off for long, or released the address at a restart.
@@ -203,7 +203,7 @@ fn routers(subnet: &Subnet, schema: u16) -> impl Iterator<Item = Ipv4Addr> {
         let name = name.trim();
         name.parse() == Ok(3_u8)
             || name.eq_ignore_ascii_case("router")
-            || schema >= 5 && name.eq_ignore_ascii_case("routers")
+            || Feature::IscOptionNames.is_in(schema) && name.eq_ignore_ascii_case("routers")
     };
     let options =
         options(&subnet.options, &subnet.classes).filter(move |(name, _)| is_router(name));

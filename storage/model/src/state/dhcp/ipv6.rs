@@ -7,9 +7,6 @@ use ipnet::IpNet;
 use crate::state::table::State;
 use crate::{Mac, Machine, Member, Step, Subnet6, Timeline};
 
-/// The first schema that has IPv6 subnets.
-pub const IPV6_SCHEMA: u16 = 7;
-
 /// The most IPv6 addresses that are noted for one machine.
 const ADDRESSES_MAX: usize = 16;
 

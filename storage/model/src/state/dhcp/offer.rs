@@ -10,7 +10,7 @@ use super::classified::Classified;
 use crate::command::{DhcpClient, Rejection};
 use crate::state::table::State;
 use crate::{
-    ClientKey, Lease, LeaseRule, LeaseState, Mac, Machine, Match, Octets, Pool, Record,
+    ClientKey, Feature, Lease, LeaseRule, LeaseState, Mac, Machine, Match, Octets, Pool, Record,
     Reservation, Subnet, SubnetMode, Timestamp,
 };
 
@@ -198,7 +198,7 @@ impl State {
     /// system that has a lease under its identifier keeps it until the firmware has asked again.
     fn key_without_mac(&self, id: &Octets, subnet: &Subnet) -> ClientKey {
         let by_id = ClientKey::Id(id.clone());
-        if self.schema() < 6 || matches!(subnet.matching, Match::ClientId) {
+        if !self.supports(Feature::IdentifiedLeases) || matches!(subnet.matching, Match::ClientId) {
             return by_id;
         }
         let card = self.card_of(None, Some(id));
@@ -481,7 +481,9 @@ impl State {
     /// the GUID at the end of its client identifier (RFC 4390), and gets the same MAC here. Since schema 5.
     pub(super) fn card_of(&self, mac: Option<Mac>, id: Option<&Octets>) -> Option<Mac> {
         mac.or_else(|| {
-            let id = id.filter(|id| id.0.len() >= INFINIBAND_ID_MIN && self.schema() >= 5)?;
+            let id = id.filter(|id| {
+                id.0.len() >= INFINIBAND_ID_MIN && self.supports(Feature::Infiniband)
+            })?;
             let [a, b, c, _, _, d, e, f] = *id.0.last_chunk()?;
             Some(Mac([a, b, c, d, e, f]))
         })
@@ -506,7 +508,7 @@ impl State {
         let card = self.card_of(lease.mac, lease.client_id.as_deref());
         let one_has_no_mac = lease.mac.is_none() || client.mac.is_none();
         card.is_some() && card == self.card_of(client.mac, client.client_id.as_ref())
-            || self.schema() >= 5
+            || self.supports(Feature::Infiniband)
                 && one_has_no_mac
                 && lease.client_id.is_some()
                 && lease.client_id.as_deref() == client.client_id.as_ref()

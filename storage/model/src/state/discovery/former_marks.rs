@@ -5,10 +5,7 @@
 use crate::command::Rejection;
 use crate::state::table::State;
 use crate::state::{Budget, Row, RowKey};
-use crate::{FormerMark, Mac, Machine, Mark, MarkSelection};
-
-/// The schema since which writers have shares.
-const SHARES_SCHEMA: u16 = 7;
+use crate::{Feature, FormerMark, Mac, Machine, Mark, MarkSelection};
 
 /// How many marks one writer may have once the budget is half full: those of about 2,000 servers.
 const SHARE_MAX: usize = 20_000;
@@ -83,7 +80,7 @@ impl State {
             });
             let removed_by = match known {
                 Some(known) => known.removed_by.clone(),
-                None if self.schema() < SHARES_SCHEMA => None,
+                None if !self.supports(Feature::MarkShares) => None,
                 None => {
                     self.check_share(writer)?;
                     Some(writer.to_owned())
@@ -93,7 +90,7 @@ impl State {
                 mark: mark.clone(),
                 machine: machine.to_owned(),
                 removed_by,
-                is_shared: is_shared && self.schema() >= SHARES_SCHEMA,
+                is_shared: is_shared && self.supports(Feature::MarkShares),
             };
             self.put(RowKey::FormerMark(mark), Some(Row::FormerMark(former)));
         }

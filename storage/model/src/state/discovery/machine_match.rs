@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use uuid::Uuid;
 
 use crate::state::table::State;
-use crate::{DiscoveryReport, Disk, DiskChoice, Hardware, Mac, Mark, real_serial};
+use crate::{DiscoveryReport, Disk, DiskChoice, Feature, Hardware, Mac, Mark, real_serial};
 
 /// How many machines with one mark are compared with a report. No chassis has more nodes.
 const SHARERS_MAX: usize = 64;
@@ -24,19 +24,14 @@ pub struct MachineMatch {
 }
 
 impl State {
-    /// Whether the rules allow for chassis, storage networks, more placeholders, and UUIDs in both byte orders.
-    pub(crate) fn knows_shared_marks(&self) -> bool {
-        self.schema() >= 6
-    }
-
     /// The mark of a serial, unless it is a placeholder.
     pub(crate) fn mark_of_serial(&self, serial: &str) -> Option<Mark> {
         Mark::of_serial(serial)
-            .filter(|_| !self.knows_shared_marks() || real_serial(serial).is_some())
+            .filter(|_| !self.supports(Feature::SharedMarks) || real_serial(serial).is_some())
     }
 
     fn marks_of(&self, hardware: &Hardware) -> Vec<Mark> {
-        match self.knows_shared_marks() {
+        match self.supports(Feature::SharedMarks) {
             true => hardware.telling_marks(),
             false => hardware.marks().collect(),
         }
@@ -51,7 +46,7 @@ impl State {
 
     /// Whether a mark that two machines have is only the serial of their chassis.
     fn is_of_chassis(&self, mark: &Mark, one: &Hardware, other: &Hardware) -> bool {
-        self.knows_shared_marks()
+        self.supports(Feature::SharedMarks)
             && Mark::of_serial(&one.serial).as_ref() == Some(mark)
             && one.has_other_board_than(other)
     }
@@ -143,7 +138,7 @@ impl State {
     pub(super) fn against_chassis_node(&self, hardware: &Hardware) -> Option<String> {
         let serial = self.mark_of_serial(&hardware.serial)?;
         let data = hardware.data()?;
-        (self.knows_shared_marks() && self.has_known(&serial))
+        (self.supports(Feature::SharedMarks) && self.has_known(&serial))
             .then(|| format!("{data}, and another machine has its {}", serial.0))
     }
 
@@ -167,7 +162,7 @@ impl State {
         };
         let is_known = |disk: &Disk| Mark::of_disk(disk).is_some_and(|it| self.has_known(&it));
         let shared = at_risk.into_iter().find(|it| it.remote && is_known(it))?;
-        self.knows_shared_marks().then(|| {
+        self.supports(Feature::SharedMarks).then(|| {
             format!(
                 "it may erase disk {}, which another machine has too; name a local one in param `install-disk`",
                 shared.name

@@ -11,7 +11,7 @@ use crate::command::{Rejection, Steering};
 use crate::state::PAUSED;
 use crate::state::access::lost_rights::can_lose_rights;
 use crate::state::table::{Context, State};
-use crate::{Job, JobPhase, Run, RunPhase, StepOutcome, Work};
+use crate::{Feature, Job, JobPhase, Run, RunPhase, StepOutcome, Work};
 
 impl Steering {
     /// Whether it can be said about a machine in this phase.
@@ -86,7 +86,7 @@ impl State {
 
     /// Lets a job run on the rights of whoever resumes it, unless its user still has them.
     fn take_over(&mut self, context: Context<'_>, job: &Job) -> Result<(), Rejection> {
-        if !self.ends_with_rights() {
+        if !self.supports(Feature::WorkEndsWithPermission) {
             return Ok(());
         }
         if self.may_not_run(context.actor, job, self.open_runs(job.id)) {
@@ -150,7 +150,7 @@ impl State {
     /// Whether nothing of a machine's step has begun, and only its own agent can begin it. A step with `one` would be
     /// skipped for all machines, although another one could do it.
     fn can_skip_wait(&self, run: &Run) -> bool {
-        self.has_recovery_rules()
+        self.supports(Feature::JobRecovery)
             && run.phase == RunPhase::Ready
             && run.order.is_none()
             && run.delegate.is_none()

@@ -7,7 +7,7 @@ use super::variables::Variables;
 use crate::command::StepReport;
 use crate::expression::When;
 use crate::state::table::{Context, State};
-use crate::{Environment, Job, LOCAL, Machine, NextAction, Run, RunPhase, StepOutcome};
+use crate::{Environment, Feature, Job, LOCAL, Machine, NextAction, Run, RunPhase, StepOutcome};
 
 /// With this output, a script that asks to run again asks for another delegate.
 const DECLINE: &str = "muster-decline";
@@ -48,7 +48,7 @@ impl State {
 
     /// Whether a script says that its machine cannot do the step.
     pub(super) fn is_declined(&self, report: &StepReport) -> bool {
-        self.has_recovery_rules()
+        self.supports(Feature::JobRecovery)
             && report.sequel == Some(NextAction::Again)
             && report.outputs.contains_key(DECLINE)
     }
@@ -129,7 +129,7 @@ impl State {
             self.machine_with_uuid(candidate)
                 .is_some_and(|it| it.bootenv != LOCAL),
             candidate == run.machine,
-            last_failure.filter(|_| self.has_recovery_rules()),
+            last_failure.filter(|_| self.supports(Feature::JobRecovery)),
             has_own_step,
             steps.iter().sum::<usize>(),
         )

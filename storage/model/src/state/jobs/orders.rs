@@ -5,8 +5,8 @@ use uuid::Uuid;
 use crate::command::Rejection;
 use crate::state::table::{Context, State};
 use crate::{
-    BmcChange, Bootenv, InstallPhase, Job, LOCAL, Machine, PowerAction, PowerPhase, Run, RunPhase,
-    StepOutcome, Work,
+    BmcChange, Bootenv, Feature, InstallPhase, Job, LOCAL, Machine, PowerAction, PowerPhase, Run,
+    RunPhase, StepOutcome, Work,
 };
 
 impl State {
@@ -70,7 +70,7 @@ impl State {
                 job.power.then_some(PowerAction::Netboot)
             }
             Some(Work::Boot(bootenv)) => {
-                if self.has_slot_rules() && run.former_bootenv.is_none() {
+                if self.supports(Feature::JobSlots) && run.former_bootenv.is_none() {
                     let machine = self.machine_with_uuid(run.machine);
                     run.former_bootenv = machine.map(|it| it.bootenv.clone());
                 }

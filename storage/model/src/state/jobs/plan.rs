@@ -17,7 +17,7 @@ use uuid::Uuid;
 use crate::command::{Actor, JobOrder};
 use crate::state::State;
 use crate::state::budgets::{Budget, row_cost, too_costly};
-use crate::{Hardware, Job, Machine, Run, Timestamp, cost};
+use crate::{Feature, Hardware, Job, Machine, Run, Timestamp, cost};
 
 /// How long a step waits for its machine, in seconds. Large machines need ten minutes for their firmware alone.
 pub(super) const BOOT_SECS: u32 = 1800;
@@ -88,7 +88,7 @@ impl State {
             blocks: Vec::new(),
             delegates: Vec::new(),
             is_inline: order.task.is_some(),
-            schema: self.knows_uses().then(|| self.schema()),
+            schema: self.supports(Feature::MachineUses).then(|| self.schema()),
         };
         let mut plan = Plan {
             job,
@@ -122,7 +122,7 @@ impl Plan {
 
     /// Every node keeps the job in memory, also for some time after its end.
     fn check_cost(&mut self, state: &State, cost_of_runs: u64) {
-        if !state.has_budgets() {
+        if !state.supports(Feature::Budgets) {
             return;
         }
         let params = cost(&self.job.params);

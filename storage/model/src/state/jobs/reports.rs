@@ -11,8 +11,8 @@ use crate::state::budgets::{Budget, row_cost};
 use crate::state::row::{Row, RowKey};
 use crate::state::table::{Context, State};
 use crate::{
-    Job, NextAction, Object, Output, ParamsMut, Profile, Revision, Run, RunPhase, StepOutcome,
-    StepResult,
+    Feature, Job, NextAction, Object, Output, ParamsMut, Profile, Revision, Run, RunPhase,
+    StepOutcome, StepResult,
 };
 
 impl StepResult {
@@ -46,7 +46,7 @@ impl State {
         else {
             return;
         };
-        let is_refused_reboot = self.has_slot_rules()
+        let is_refused_reboot = self.supports(Feature::JobSlots)
             && run.phase == RunPhase::Running
             && run.start.is_some_and(|it| it.id == report.start)
             && job.running_script(&run).is_none();
@@ -132,7 +132,7 @@ impl State {
         run: &Run,
         report: &StepReport,
     ) -> Result<(), Rejection> {
-        let outputs = outputs_in(report, self.has_slot_rules().then_some(run.step));
+        let outputs = outputs_in(report, self.supports(Feature::JobSlots).then_some(run.step));
         let known = outputs.iter().filter_map(|it| {
             let key = (it.job, it.machine, it.name.clone());
             self.jobs.outputs.get(&key)

@@ -9,7 +9,7 @@ use crate::event::{Action, Subject};
 use crate::rules::{invalid, is_at, not_found};
 use crate::state::row::{Row, RowKey};
 use crate::state::table::{Context, State};
-use crate::{Machine, Object, ObjectKind, Record, Revision};
+use crate::{Feature, Machine, Object, ObjectKind, Record, Revision};
 
 impl State {
     pub(in crate::state) fn check_revision(
@@ -209,7 +209,9 @@ impl State {
             self.check_shown(key, false)?;
         }
         let reserved = match &record.object {
-            Object::Machine(machine) if self.schema() >= 3 => self.reservations_of(machine),
+            Object::Machine(machine) if self.supports(Feature::ObjectChecks) => {
+                self.reservations_of(machine)
+            }
             Object::Medium(medium) => self.user_of_medium(medium),
             Object::MachinePool(pool) => self.user_of_pool(&pool.name),
             _ => None,

@@ -10,7 +10,7 @@ use crate::state::budgets::Budget;
 use crate::state::row::{Row, RowKey};
 use crate::state::table::{Context, State};
 use crate::{
-    Alert, AlertKind, FirmwareVersion, HardwareHealth, HealthLevel, HealthReading, NodeId,
+    Alert, AlertKind, Feature, FirmwareVersion, HardwareHealth, HealthLevel, HealthReading, NodeId,
     Timestamp,
 };
 
@@ -46,14 +46,9 @@ impl State {
         counts
     }
 
-    /// Whether the schema of the cluster can store health and firmware.
-    pub fn stores_health(&self) -> bool {
-        self.schema() >= 7
-    }
-
     /// Whether a reading is worth a write.
     pub fn changes_health(&self, reading: &HealthReading) -> bool {
-        self.stores_health()
+        self.supports(Feature::HardwareHealth)
             && self.health_after(reading, self.time()) != self.hardware_health(reading.machine)
     }
 

@@ -3,7 +3,7 @@
 use uuid::Uuid;
 
 use crate::state::table::State;
-use crate::{BmcIdentity, BmcProblem, Machine, Power};
+use crate::{BmcIdentity, BmcProblem, Feature, Machine, Power};
 
 impl State {
     /// Why the controller of a machine may be that of another one, which an order would then switch.
@@ -49,7 +49,7 @@ impl State {
             self.bmc_word(),
             serial.0
         );
-        if !self.knows_shared_marks() {
+        if !self.supports(Feature::SharedMarks) {
             return owners.next().map(|_| why);
         }
         let is_foreign = !self.has_reported_guid(machine.uuid, identity)
@@ -94,7 +94,7 @@ impl State {
         power: &Power,
         found: &BmcIdentity,
     ) -> Result<(), BmcProblem> {
-        match self.knows_shared_marks() {
+        match self.supports(Feature::SharedMarks) {
             true => power.check_identity(found),
             false => power.check_exact_identity(found),
         }

@@ -5,7 +5,7 @@ use std::fmt;
 
 use crate::command::Refounding;
 use crate::state::table::{Context, State};
-use crate::{DiscoveryRule, Install, JobPhase, PoolPhase, Pooled, Revision, Run};
+use crate::{DiscoveryRule, Feature, Install, JobPhase, PoolPhase, Pooled, Revision, Run};
 
 /// Something from before a restore that would erase machines.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -58,7 +58,7 @@ impl State {
                 "it may have been claimed since the backup; if nobody uses it, offer it again"
                     .clone_into(&mut pooled.why);
             }
-            pooled.is_restored = self.knows_uses();
+            pooled.is_restored = self.supports(Feature::MachineUses);
             self.write_pooled(context, pooled);
         }
         self.doubt_unerased();
@@ -97,7 +97,7 @@ impl State {
     /// Whether the old cluster may have given a machine to somebody else.
     pub fn is_restored(&self, pooled: &Pooled) -> bool {
         let is_withdrawn_by_restore = pooled.phase == PoolPhase::Free && pooled.is_withdrawn;
-        let is_unmarked = !self.knows_uses() && self.predates_restore(pooled);
+        let is_unmarked = !self.supports(Feature::MachineUses) && self.predates_restore(pooled);
         pooled.is_restored || is_withdrawn_by_restore || is_unmarked
     }
 

@@ -5,8 +5,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use muster_raft::Cluster;
-use muster_storage::State;
 use muster_storage::model::{BmcCause, BmcProblem, HealthReading, Machine, Revision};
+use muster_storage::{Feature, State};
 use tokio::task::JoinSet;
 use tokio::time::Instant;
 use uuid::Uuid;
@@ -79,7 +79,7 @@ impl FirmwarePolls {
         if is_current
             || self.running.len() >= AT_ONCE
             || power.open_order().is_some()
-            || !state.stores_health()
+            || !state.supports(Feature::HardwareHealth)
         {
             return None;
         }

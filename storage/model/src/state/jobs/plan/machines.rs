@@ -12,7 +12,7 @@ use crate::rules::check_name;
 use crate::state::budgets::row_cost;
 use crate::state::jobs::variables::Variables;
 use crate::state::{PAUSED, State};
-use crate::{Block, Job, Machine, On, Run, RunPhase, Task, Work};
+use crate::{Block, Feature, Job, Machine, On, Run, RunPhase, Task, Work};
 
 /// The most machines that one `delegate_to` may fit. Each step looks at all of them.
 const DELEGATES_MAX: usize = 256;
@@ -64,7 +64,7 @@ pub(super) fn add(
         let (run, found) = casting.cast(member, choosers);
         cost = cost.saturating_add(row_cost(&run));
         // The job is refused, and its plan must not take that memory either.
-        if state.has_budgets() && cost > Job::COST_MAX {
+        if state.supports(Feature::Budgets) && cost > Job::COST_MAX {
             let bare = new_run(&casting.plan.job, member.0);
             casting.plan.runs.push(bare);
             continue;
@@ -97,7 +97,7 @@ impl StepAssignment<'_, '_> {
             run.disks = self.state.disks_to_erase(job, member);
         }
         obstacles(self.state, self.plan, &run, machine, &mut found);
-        if self.state.has_slot_rules() {
+        if self.state.supports(Feature::JobSlots) {
             self.spare_unfit(&mut run, &mut found);
         }
         (run, found)
@@ -126,7 +126,7 @@ impl StepAssignment<'_, '_> {
                 steps.retain(|it| !chooser.steps.contains(it));
             }
         }
-        if !self.state.has_slot_rules() {
+        if !self.state.supports(Feature::JobSlots) {
             // The first machine by name was chosen at the order.
             for (number, block) in job.blocks.iter().enumerate() {
                 if block.one && steps.contains(&block.from) && !self.manned.insert(number) {
@@ -257,11 +257,11 @@ impl StepAssignment<'_, '_> {
                 }
             }
         }
-        if !self.state.has_slot_rules() {
+        if !self.state.supports(Feature::JobSlots) {
             plan.job.blocks.clear();
         }
         if plan.obstacles.is_empty() && plan.runs.iter().all(|it| it.groups.is_empty()) {
-            let advice = match self.state.has_slot_rules() {
+            let advice = match self.state.supports(Feature::JobSlots) {
                 true => {
                     "check the machines, `when` and `on`; `on` takes labels, so for a name write `when: machine.name == \"NAME\"`"
                 }
@@ -286,7 +286,7 @@ fn fits(on: &On, variables: &Variables<'_>) -> Result<bool, String> {
             return Ok(false);
         };
         let has_placeholder = written.starts_with('$') || written.contains("{{");
-        let is_filled = has_placeholder && variables.state.has_slot_rules();
+        let is_filled = has_placeholder && variables.state.supports(Feature::JobSlots);
         if own != written && !(is_filled && *own == variables.fill_in(written)?) {
             return Ok(false);
         }

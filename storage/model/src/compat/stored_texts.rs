@@ -1,7 +1,7 @@
 //! Facts that released schemas store only as part of a message. These texts belong to the stored format: rows must be
 //! equal on nodes of two versions, and clients of 0.5.0 parse them. Do not reword them.
 
-use crate::{JobStatus, Rejection, State};
+use crate::{Feature, JobStatus, Rejection, State};
 
 /// Marks a conflict that lasts only until an install has ended.
 pub const INSTALL_RUNS: &str = "whose install is running";
@@ -31,7 +31,7 @@ impl State {
         until_schema_6: &'static str,
         current: &'static str,
     ) -> &'static str {
-        if self.schema() <= 6 {
+        if !self.supports(Feature::PlainWording) {
             until_schema_6
         } else {
             current

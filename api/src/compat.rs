@@ -1,4 +1,4 @@
-//! Adapts three lists for the command line and the provider up to 0.5.0.
+//! Adapts three lists for the command line and the provider up to 0.5.0, and content packs for their clusters.
 //!
 //! That command line refuses content packs and bootenvs with unknown fields. That provider waits until its timeout for an
 //! install in an unknown phase.
@@ -7,7 +7,8 @@ use axum::extract::Request;
 use axum::http::{HeaderMap, Method, StatusCode, header};
 use axum::middleware::Next;
 use axum::response::Response;
-use muster_site::prepare::old_content::{adapt_bootenv, adapt_content, items_of};
+use muster_site::compat::{adapt_bootenv, adapt_content, items_of};
+use muster_storage::model::Content;
 use muster_types::{Code, Problem};
 use serde_json::Value;
 
@@ -54,4 +55,27 @@ fn adapt_claim(claim: &mut Value) {
             machine["power"] = Value::Null;
         }
     }
+}
+
+/// Makes content fit a cluster whose schema has neither purposes nor `locks_profile`. Returns a warning for each of
+/// the two that it had.
+pub fn remove_newer_fields(content: &mut Content) -> Vec<String> {
+    let (mut had_purposes, mut had_locks) = (false, false);
+    for param in &mut content.declares {
+        had_purposes |= param.purpose.take().is_some();
+    }
+    for task in &mut content.tasks {
+        had_locks |= std::mem::take(&mut task.locks_profile);
+    }
+    let losses = [
+        had_purposes.then_some("mark machines as in use yet"),
+        had_locks.then_some("lock profiles yet, so run its jobs one at a time"),
+    ];
+    let warning = |loss| {
+        format!(
+            "content pack `{}` cannot {loss}; run `muster cluster finalize`, then `muster content upgrade`",
+            content.name
+        )
+    };
+    losses.into_iter().flatten().map(warning).collect()
 }

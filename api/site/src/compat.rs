@@ -1,6 +1,6 @@
 //! The fields of content packs that 0.5.0 does not know. Its lists leave them out, and an apply puts them back.
 
-use muster_input::{Draft, newer_fields};
+use muster_input::{Draft, keep_stored, newer_fields};
 use muster_storage::State;
 use muster_storage::model::ObjectKind;
 use serde_json::Value;
@@ -20,40 +20,23 @@ pub fn complete(state: &State, draft: &mut Draft) {
     let Some(record) = name.and_then(|name| state.object(draft.kind, name)) else {
         return;
     };
-    let installed = Value::Object(record.object.fields());
+    let installed = record.object.fields();
     if draft.fields.get("version") != installed.get("version") {
         return;
     }
-    for (list, kind) in OBJECT_LISTS {
-        for (sent, stored) in pairs(draft, &installed, list) {
-            keep_fields(sent, stored, newer_fields(kind));
-        }
-    }
-    for (sent, stored) in pairs(draft, &installed, "workflows") {
-        keep_steps(sent, stored);
-    }
-}
-
-/// Each sent object of a list, with the installed one of the same name.
-fn pairs<'a>(
-    draft: &'a mut Draft,
-    installed: &'a Value,
-    list: &str,
-) -> Vec<(&'a mut Value, &'a Value)> {
-    let sent = draft.fields.get_mut(list).and_then(Value::as_array_mut);
-    let stored = installed.get(list).and_then(Value::as_array);
-    let found = sent.into_iter().flatten().filter_map(|object| {
-        let name = object.get("name");
-        let known = stored?.iter().find(|known| known.get("name") == name)?;
-        Some((object, known))
-    });
-    found.collect()
-}
-
-fn keep_fields(sent: &mut Value, stored: &Value, names: &[&str]) {
-    for name in names {
-        if let Some((fields, value)) = sent.as_object_mut().zip(stored.get(*name)) {
-            fields.entry(*name).or_insert_with(|| value.clone());
+    keep_stored(draft.kind, &installed, &mut draft.fields);
+    let workflows = draft
+        .fields
+        .get_mut("workflows")
+        .and_then(Value::as_array_mut);
+    let stored = installed.get("workflows").and_then(Value::as_array);
+    for sent in workflows.into_iter().flatten() {
+        if let Some(stored) = stored
+            .into_iter()
+            .flatten()
+            .find(|stored| stored["name"] == sent["name"])
+        {
+            keep_steps(sent, stored);
         }
     }
 }
@@ -75,7 +58,7 @@ fn keep_steps(sent: &mut Value, stored: &Value) {
 pub fn adapt_content(content: &mut Value) {
     for (list, kind) in OBJECT_LISTS {
         for object in items_of(content, list) {
-            remove(object, newer_fields(kind));
+            remove(object, &newer_fields(kind));
         }
     }
     for workflow in items_of(content, "workflows") {
@@ -96,7 +79,7 @@ fn adapt_step(step: &mut Value) {
 /// The site's own bootenvs stay whole, or an export would silently lose their fields.
 pub fn adapt_bootenv(bootenv: &mut Value) {
     if bootenv.get("owned_by").is_some_and(Value::is_string) {
-        remove(bootenv, newer_fields(ObjectKind::Bootenv));
+        remove(bootenv, &newer_fields(ObjectKind::Bootenv));
     }
 }
 

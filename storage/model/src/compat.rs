@@ -1,0 +1,124 @@
+//! What a cluster with an older schema cannot do yet, or does differently.
+//!
+//! All nodes must decide alike, so a changed rule begins with a schema. New stored names need no entry here, because
+//! [`needs`](crate::schema::needs) finds their schema.
+
+pub mod stored_texts;
+
+use crate::State;
+
+macro_rules! features {
+    ($($(#[$about:meta])* $name:ident = $schema:literal,)*) => {
+        /// A rule or an ability that came with a schema.
+        #[derive(Clone, Copy, Debug)]
+        pub enum Feature {
+            $($(#[$about])* $name,)*
+        }
+
+        impl Feature {
+            /// Whether a schema has this feature.
+            pub const fn is_in(self, schema: u16) -> bool {
+                match self {
+                    $(Self::$name => schema >= $schema,)*
+                }
+            }
+        }
+    };
+}
+
+features! {
+    /// A late report about an earlier boot says nothing about the present one.
+    LateBootReports = 2,
+    /// The cluster remembers which fields each set has applied.
+    AppliedFields = 3,
+    /// Steps of boots are events.
+    BootStepEvents = 3,
+    /// ETags cover all fields, and a write can depend on the lock of a machine.
+    ConditionalWrites = 3,
+    /// Nodes record their MACs, and no client gets the address of a node or a router.
+    FixedAddresses = 3,
+    /// A released address that has to wait does not hold up the others.
+    ReclaimExceptions = 3,
+    /// The architecture that firmware reports is stored.
+    FirmwareArch = 3,
+    /// Conflicts name their object, a reservation keeps its machine, and limits spare stored artifacts.
+    ObjectChecks = 3,
+    /// Roles and the journal.
+    Roles = 4,
+    /// Power actions, jobs, and the pause after a restore.
+    Jobs = 5,
+    /// Hardware reports, and the marks of machines.
+    Discovery = 5,
+    /// DHCP options can have the names that ISC's server uses.
+    IscOptionNames = 5,
+    /// A client without a MAC is recognised by its identifier.
+    Infiniband = 5,
+    /// Pools and claims.
+    Pools = 6,
+    /// Budgets of memory, and the present limit on discoveries.
+    Budgets = 6,
+    /// A set remembers the file of each object.
+    AppliedFileNames = 6,
+    /// Templates can call `artifact`.
+    ArtifactFunction = 6,
+    /// Agents are bound to their hosts.
+    AgentHosts = 6,
+    /// Steps can return files.
+    JobFiles = 6,
+    /// A step with `at_once` takes one slot, `one` is chosen in its turn, and a refused reboot fails its step.
+    JobSlots = 6,
+    /// Pending work ends with the permission that it needs.
+    WorkEndsWithPermission = 6,
+    /// The audit log has the stream of machines, the params of jobs, and each sign-in by a provider.
+    DetailedAudit = 6,
+    /// A lease under a client identifier counts for the NIC that has it.
+    IdentifiedLeases = 6,
+    /// Discovery allows for chassis, storage networks, more placeholders, and UUIDs in both byte orders.
+    SharedMarks = 6,
+    /// A lease records since when it has its host name.
+    LeaseNames = 6,
+    /// Followers forward leases in calls that stay open.
+    ProposalStreams = 6,
+    /// The rules ask who uses a machine.
+    MachineUses = 7,
+    /// The audit log has every transition, not only the result of a proposal.
+    AuditedTransitions = 7,
+    /// A failed machine can be inspected, a waiting step can be skipped, and a failed delegate is avoided.
+    JobRecovery = 7,
+    /// Selectors in workflows are read like all others.
+    CommonSelectors = 7,
+    /// IPv6 subnets.
+    Ipv6 = 7,
+    /// Classes can match `ipxe_features`.
+    IpxeFeatures = 7,
+    /// Timelines have the steps of proxy mode, and the reasons for which machines wait.
+    ProxySteps = 7,
+    /// The architecture in a hardware report counts.
+    DiscoveredArch = 7,
+    /// Each writer has a share of the marks of deleted machines.
+    MarkShares = 7,
+    /// Health and firmware versions are stored.
+    HardwareHealth = 7,
+    /// A restore suspends the pending installs.
+    SuspendedInstalls = 7,
+    /// Stored texts have their present wording.
+    PlainWording = 7,
+}
+
+impl State {
+    /// Whether the schema of the cluster has a feature.
+    pub fn supports(&self, feature: Feature) -> bool {
+        feature.is_in(self.schema())
+    }
+}
+
+/// The keyword in the JSON Schema of a field that a PUT keeps if it leaves the field out.
+pub const KEPT_BY_PUT: &str = "x-kept-by-put";
+
+/// Marks a field that older programs cannot know. Each new field of a released kind needs this.
+pub(crate) fn kept_by_put(field: &mut schemars::Schema) {
+    if let Some(serde_json::Value::String(description)) = field.get_mut("description") {
+        description.push_str(" A PUT that leaves this out keeps it.");
+    }
+    field.insert(KEPT_BY_PUT.to_owned(), true.into());
+}
