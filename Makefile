@@ -272,14 +272,14 @@ lint-console: console
 		xargs -0 sha256sum | sha256sum); linted=$(console)/node_modules/.linted; \
 		[ "$$sum" = "$$(cat $$linted 2>/dev/null)" ] || { $(npm) run lint && echo "$$sum" >$$linted; }
 
-# Add each new script here. The content tests check the scripts that are templates.
+# All scripts but these, which predate the linter. The content tests check the scripts that are templates.
+unlinted := '*/templates/*' $(addprefix $(scripts)/,clean-debian.sh debian-archive.sh stand-in-udebs.sh) \
+	$(addprefix deploy/content/,common/tests/checkers.sh operations/tests/tools.sh rescue/tests/full/machine.sh) \
+	$(addprefix deploy/media/,assemble.sh bootstrap.sh installer.sh medium.sh netboot.sh)
 lint-shell:
 	@deploy/build/setup.sh gate
-	shellcheck --severity warning --shell bash --external-sources --source-path SCRIPTDIR \
-		deploy/build/agent-arm64.sh $(addprefix deploy/media/,installer-checks.sh network-arguments.sh target.sh virtual-media.sh) \
-		$(addprefix $(scripts)/,kubernetes-debian-13.sh kubernetes-keystone.sh netbox.sh talosctl.sh) \
-		$(patsubst %,deploy/content/%/tests/*.sh,ignition proxmox-ve talos) \
-		chaos-tests/fixtures/kubernetes/*.sh chaos-tests/tests/stories/emulated/images/*.sh
+	git ls-files -z --cached --others --exclude-standard '*.sh' $(addprefix :^,$(unlinted)) | \
+		xargs -0 shellcheck --severity warning --shell bash --external-sources --source-path SCRIPTDIR
 
 lint: rocksdb lint-console lint-shell
 	$(console)/node_modules/.bin/tsc --noEmit --allowJs --checkJs --strict --skipLibCheck --target es2022 --module es2022 \

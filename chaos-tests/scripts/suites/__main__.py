@@ -128,7 +128,7 @@ def status(layout: Plan, known: Verdicts) -> bool:
 
 
 def require_passed(layout: Plan, known: Verdicts) -> bool:
-    judge = Judge(layout)
+    judge = Judge(layout, strict=True)
     names = [suite.name for suite in layout.suites if judge.is_due(suite, known)]
     if names:
         raise Problem(f"these suites are due: {', '.join(names)}; run `make suites ALL=1` first")

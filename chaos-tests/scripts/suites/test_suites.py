@@ -3,6 +3,7 @@
 import contextlib
 import dataclasses
 import io
+import runpy
 import tempfile
 import unittest
 from pathlib import Path
@@ -63,6 +64,12 @@ class Suites(unittest.TestCase):
         self.assertEqual(self.due(strict=True), [])
         self.commit({"raft/a.rs": "changed"})
         self.assertEqual(self.due(strict=True), ["cluster", "api"])
+
+    def test_a_release_needs_all_short_suites_after_any_change_of_code(self) -> None:
+        require_passed = runpy.run_path(str(Path(__file__).with_name("__main__.py")))["require_passed"]
+        self.commit({"raft/a.rs": "changed"})
+        with self.assertRaisesRegex(plan.Problem, "due: cluster, api;"):
+            require_passed(self.plan, self.known)
 
     def test_a_long_suite_is_due_with_each_version(self) -> None:
         self.commit({"Cargo.toml": 'version = "1.1.0"'})

@@ -1,0 +1,67 @@
+# The short suites, whatever has changed: docs/testing.md.
+name: suites
+
+on:
+  schedule:
+    - cron: "17 2 * * 6"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  list:
+    runs-on: ubuntu-24.04
+    outputs:
+      names: ${{ steps.read.outputs.names }}
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - id: read
+        shell: python
+        run: |
+          import json, os, tomllib
+          with open("chaos-tests/suites.toml", "rb") as plan, open(os.environ["GITHUB_OUTPUT"], "a") as output:
+              names = [name for name, suite in tomllib.load(plan)["suites"].items() if not suite.get("long")]
+              print(f"names={json.dumps(names)}", file=output)
+
+  suite:
+    needs: list
+    strategy:
+      fail-fast: false
+      matrix:
+        name: ${{ fromJSON(needs.list.outputs.names) }}
+    runs-on: ubuntu-24.04
+    timeout-minutes: 240
+    # The tests need Debian 12 and root. They make network namespaces, and start systemd in containers.
+    container:
+      image: rust:1.95-bookworm
+      options: --privileged --cgroupns=host --init --volume /var/tmp
+    env:
+      XDG_CACHE_HOME: /var/tmp/cache
+      CARGO_INCREMENTAL: "0"
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          # The last release is built from its commit.
+          fetch-depth: 0
+          persist-credentials: false
+      - name: Prepare git and Rust
+        run: |
+          git config --global --add safe.directory "$GITHUB_WORKSPACE"
+          rustup component add clippy rustfmt
+      - uses: actions/cache/restore@v4
+        with:
+          path: |
+            /var/tmp/cache/muster/rocksdb
+            /var/tmp/cache/muster/releases
+            /var/tmp/cache/muster/tools
+          key: muster-${{ hashFiles('Cargo.lock', 'deploy/releases', 'deploy/build/*.sh') }}
+          restore-keys: muster-
+      - run: make suite NAME=${{ matrix.name }} LOCKED=--locked
+      - uses: actions/upload-artifact@v4
+        if: failure()
+        with:
+          name: test-results-${{ matrix.name }}
+          path: target/nextest/*/junit.xml
