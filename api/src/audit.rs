@@ -12,6 +12,7 @@ use std::time::Duration;
 use axum::http::Method;
 use muster_site::commit::{WRITE_WAIT, commit, proposal};
 use muster_storage::journal::{Act, Ending, Origin, Proof};
+use muster_storage::listing::some_of;
 use muster_storage::{Actor, Command, Feature, Proposal};
 use muster_types::{Code, Problem};
 use parking_lot::Mutex;
@@ -121,10 +122,7 @@ pub fn given_to_machine(app: &App, machine: Uuid, address: IpAddr, names: &[Stri
 
 /// The names of secrets, for the detail of an act.
 pub(crate) fn listed(names: &[String]) -> String {
-    match names.split_at_checked(NAMED_MAX) {
-        Some((first, rest @ [_, ..])) => format!("{} and {} more", first.join(", "), rest.len()),
-        _ => names.join(", "),
-    }
+    some_of(names, NAMED_MAX)
 }
 
 /// Gathers a request of a known user that was refused or has failed.

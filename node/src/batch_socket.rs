@@ -12,8 +12,9 @@ use tokio::io::unix::AsyncFd;
 /// The largest packet that is read, in bytes. A longer one is truncated.
 pub const PACKET_MAX: usize = 4096;
 
-/// Lets the runtime wait for packets on a socket that does not block.
+/// Lets the runtime wait for packets on a socket.
 pub fn register(socket: Socket) -> io::Result<AsyncFd<Socket>> {
+    socket.set_nonblocking(true)?;
     // If the runtime also watched for room to send, each reply would wake one of its threads.
     // SAFETY: the socket owns its file descriptor, which stays open until the `AsyncFd` is dropped.
     Ok(unsafe { AsyncFd::register_with_interest(socket, Interest::READABLE) }?)

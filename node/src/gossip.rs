@@ -1,8 +1,11 @@
 //! Messages that nodes send each other as JSON, outside the log and without any promise.
 
 use muster_raft::Cluster;
+use muster_storage::NodeId;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
+use tokio_stream::wrappers::BroadcastStream;
+use tokio_stream::{Stream, StreamExt as _};
 
 /// One kind of such messages.
 pub trait Gossip: Serialize + DeserializeOwned {
@@ -21,4 +24,12 @@ pub trait Gossip: Serialize + DeserializeOwned {
     fn decode(message: &[u8]) -> Option<Self> {
         serde_json::from_slice(message.strip_prefix(&[Self::TAG])?).ok()
     }
+}
+
+/// The messages of one kind that peers send from now on. A slow reader misses some.
+pub fn received<T: Gossip>(cluster: &Cluster) -> impl Stream<Item = (NodeId, T)> + use<T> {
+    BroadcastStream::new(cluster.gossips()).filter_map(|heard| {
+        let (peer, bytes) = heard.ok()?;
+        Some((peer, T::decode(&bytes)?))
+    })
 }

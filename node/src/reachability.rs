@@ -12,15 +12,15 @@ use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures::StreamExt as _;
 use futures::future::join_all;
 use ipnet::IpNet;
 use muster_raft::Cluster;
 use muster_storage::NodeId;
 use parking_lot::Mutex;
-use tokio::sync::broadcast::error::RecvError;
 use tokio::time::sleep;
 
-use crate::gossip::Gossip as _;
+use crate::gossip::{Gossip as _, received};
 use networks::BootNetwork;
 use probe::BootService;
 use verdict::ProbeReport;
@@ -82,17 +82,9 @@ impl Reachability {
     }
 
     async fn take_reports(&self, cluster: &Cluster) {
-        let mut gossips = cluster.gossips();
-        loop {
-            match gossips.recv().await {
-                Ok((node, bytes)) => {
-                    if let Some(report) = ProbeReport::decode(&bytes) {
-                        self.note(cluster, node, report);
-                    }
-                }
-                Err(RecvError::Lagged(_)) => {}
-                Err(RecvError::Closed) => return,
-            }
+        let mut reports = received(cluster);
+        while let Some((node, report)) = reports.next().await {
+            self.note(cluster, node, report);
         }
     }
 

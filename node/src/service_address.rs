@@ -16,17 +16,17 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures::StreamExt as _;
 use ipnet::IpNet;
 use muster_raft::Cluster;
 use muster_storage::{NodeId, State};
 use muster_types::cluster::{ServiceAddress, UnableNode};
 use parking_lot::Mutex;
-use tokio::sync::broadcast::error::RecvError;
 use tokio::time::{Instant, interval, sleep, timeout};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
-use crate::gossip::Gossip as _;
+use crate::gossip::{Gossip as _, received};
 use crate::minority::Minority;
 use crate::reachability::Reachability;
 use choice::Claim;
@@ -181,7 +181,7 @@ impl ServiceAddresses {
     /// host.
     pub async fn run(self, cluster: Cluster, minority: Minority, stop: CancellationToken) {
         let (mut keepers, tasks) = (BTreeMap::new(), TaskTracker::new());
-        let (mut looks, mut gossips) = (interval(LOOK), cluster.gossips());
+        let (mut looks, mut claims) = (interval(LOOK), received(&cluster));
         let wound_down = async {
             while cluster.is_draining() && cluster.transfers().running() > 0 {
                 sleep(keeper::TICK).await;
@@ -194,11 +194,7 @@ impl ServiceAddresses {
         loop {
             tokio::select! {
                 _ = &mut end => break,
-                heard = gossips.recv() => match heard {
-                    Ok((node, bytes)) => Claim::decode(&bytes).into_iter().for_each(|it| self.note(&cluster, node, it)),
-                    Err(RecvError::Lagged(_)) => {}
-                    Err(RecvError::Closed) => break,
-                },
+                Some((node, claim)) = claims.next() => self.note(&cluster, node, claim),
                 _ = looks.tick() => {
                     let wanted = cluster.read(State::virtual_ips);
                     keepers.retain(|network, _| wanted.contains(network));

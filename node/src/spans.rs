@@ -8,6 +8,7 @@ use std::fmt;
 use std::time::{Duration, Instant, UNIX_EPOCH};
 
 use metrics::{counter, describe_counter};
+use muster_client::outbound;
 use muster_raft::Cluster;
 use muster_storage::model::{Step, Timestamp};
 use opentelemetry::trace::{SpanContext, SpanId, SpanKind, Status, TraceFlags, TraceState};
@@ -110,9 +111,7 @@ pub struct Spans(Option<mpsc::Sender<SpanData>>);
 impl Spans {
     /// Sends spans to the log and to the collector at this URL.
     pub fn export(url: &str, cluster: &Cluster) -> Result<Self, ExporterBuildError> {
-        let builder = reqwest::Client::builder()
-            .no_proxy()
-            .timeout(EXPORT_TIMEOUT);
+        let builder = outbound::http().no_proxy().timeout(EXPORT_TIMEOUT);
         // Plain HTTP needs no certificate authorities, and this host may have none.
         let builder = match url.starts_with("https:") {
             true => builder,

@@ -29,7 +29,8 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::AbortOnDropHandle;
 
 use crate::boot::{self, Tree};
-use crate::reachability::probe::{TFTP_PROBE, TFTP_PROBE_ANSWER, routable_address};
+use crate::ethernet::interface_entries;
+use crate::reachability::probe::{TFTP_PROBE, TFTP_PROBE_ANSWER};
 use crate::service_address::{Service, ServiceAddresses};
 use block_limit::BlockLimit;
 use transfer::{Active, Handler};
@@ -288,7 +289,7 @@ fn socket_for(address: SocketAddr) -> io::Result<Socket> {
 
 /// All addresses of this node that can be listened on without naming an interface.
 fn own_addresses() -> io::Result<BTreeSet<IpAddr>> {
-    let interfaces = nix::ifaddrs::getifaddrs()?;
-    let addresses = interfaces.filter_map(|interface| routable_address(&interface));
+    let interfaces = interface_entries()?;
+    let addresses = interfaces.filter_map(|interface| interface.routable());
     Ok(addresses.collect())
 }

@@ -1,9 +1,8 @@
 //! The files in a data directory that say which node it belongs to, and the secrets that only members hold.
 
-use std::fs::{self, File, OpenOptions};
-use std::io::{self, Write};
+use std::fs;
+use std::io;
 use std::net::IpAddr;
-use std::os::unix::fs::OpenOptionsExt;
 use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
@@ -280,22 +279,8 @@ impl Files {
     /// Replaces a file so that after a crash it is either the old or the new one.
     fn write(&self, name: &str, bytes: &[u8], mode: u32) -> Result<(), Error> {
         let path = self.dir.join(name);
-        let new = self.dir.join(format!(".{name}.new"));
-        let write = || -> io::Result<()> {
-            if new.exists() {
-                fs::remove_file(&new)?;
-            }
-            let mut file = OpenOptions::new()
-                .write(true)
-                .create_new(true)
-                .mode(mode)
-                .open(&new)?;
-            file.write_all(bytes)?;
-            file.sync_all()?;
-            fs::rename(&new, &path)?;
-            File::open(&self.dir)?.sync_all()
-        };
-        write().map_err(Error::io(format!("cannot write {}", path.display())))
+        muster_common::file::replace(&path, bytes, mode)
+            .map_err(Error::io(format!("cannot write {}", path.display())))
     }
 }
 

@@ -304,6 +304,6 @@ fn seconds(time: i64) -> Timestamp {
 }
 
 /// Makes new and renamed files in a directory durable.
-fn sync_dir(dir: &Path) -> io::Result<()> {
+pub(crate) fn sync_dir(dir: &Path) -> io::Result<()> {
     File::open(dir)?.sync_all()
 }

@@ -9,6 +9,6 @@ pub mod journal_file;
 pub use muster_model as model;
 pub use muster_model::{
     Actor, Change, Command, Effect, Entry, Feature, Mac, NodeId, Outcome, Proposal, Rejection,
-    Remember, RequestId, Revision, State, Timestamp, access, command, event, journal, schema,
-    state,
+    Remember, RequestId, Revision, State, Timestamp, access, command, event, journal, listing,
+    schema, state,
 };

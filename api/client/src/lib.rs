@@ -162,9 +162,7 @@ impl Client {
     ) -> Result<Self, Error> {
         let way = Way::of(&target);
         let setup = |error: reqwest::Error| Error::Setup(chain(&error));
-        let builder = reqwest::Client::builder()
-            // Without this, nodes would answer as to a client of 0.5.0.
-            .user_agent(concat!("muster/", env!("CARGO_PKG_VERSION")))
+        let builder = outbound::http()
             .connect_timeout(CONNECT_WAIT)
             .pool_idle_timeout(POOLED)
             .tcp_keepalive(SILENCE)

@@ -3,20 +3,31 @@
 use std::error::Error;
 use std::sync::Arc;
 
-use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
+pub use muster_common::tls::crypto;
+use muster_common::tls::{ServerChain, Trust, Verifier};
+use rustls::client::danger::ServerCertVerifier;
 use rustls::client::{WebPkiServerVerifier, verify_server_name};
 use rustls::crypto::CryptoProvider;
+use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject as _;
-use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::server::ParsedCertificate;
-use rustls::{
-    CertificateError, ClientConfig, ConfigBuilder, DigitallySignedStruct, RootCertStore,
-    SignatureScheme, WantsVerifier,
-};
+use rustls::{CertificateError, ClientConfig, ConfigBuilder, RootCertStore, WantsVerifier};
 use rustls_platform_verifier::BuilderVerifierExt as _;
 
 /// The most characters of a cause. The other server chooses a part of the text.
 const CAUSE_MAX: usize = 300;
+
+/// The start of every HTTP client. Without the `User-Agent`, nodes would answer as to a client of 0.5.0.
+pub fn http() -> reqwest::ClientBuilder {
+    reqwest::Client::builder().user_agent(concat!("muster/", env!("CARGO_PKG_VERSION")))
+}
+
+/// For requests with credentials, which no redirect may lead to another server.
+pub fn http_without_redirects(tls: ClientConfig) -> reqwest::ClientBuilder {
+    http()
+        .tls_backend_preconfigured(tls)
+        .redirect(reqwest::redirect::Policy::none())
+}
 
 /// TLS that trusts only the certificates in `ca_pem`, or without it those that the host trusts. Reading the latter blocks.
 pub fn tls(ca_pem: Option<&str>) -> Result<ClientConfig, String> {
@@ -26,7 +37,7 @@ pub fn tls(ca_pem: Option<&str>) -> Result<ClientConfig, String> {
             let given = Given::read(pem, Arc::clone(builder.crypto_provider()))?;
             builder
                 .dangerous()
-                .with_custom_certificate_verifier(Arc::new(given))
+                .with_custom_certificate_verifier(Arc::new(Verifier(given)))
         }
         None => builder.with_platform_verifier().map_err(|error| {
             format!(
@@ -59,10 +70,7 @@ fn builder() -> Result<ConfigBuilder<ClientConfig, WantsVerifier>, String> {
 
 /// The innermost cause of an error, as one short line.
 pub fn cause(error: &dyn Error) -> String {
-    if let Some(source) = error.source() {
-        return cause(source);
-    }
-    let whole = error.to_string();
+    let whole = muster_common::root_cause(error);
     // The library for TLS adds a link to its manual for programmers.
     let text: String = whole
         .split(": https://docs.")
@@ -120,58 +128,19 @@ impl Given {
     }
 }
 
-impl ServerCertVerifier for Given {
-    fn verify_server_cert(
-        &self,
-        own: &CertificateDer<'_>,
-        intermediates: &[CertificateDer<'_>],
-        name: &ServerName<'_>,
-        ocsp: &[u8],
-        now: UnixTime,
-    ) -> Result<ServerCertVerified, rustls::Error> {
-        match self
-            .verifier
-            .verify_server_cert(own, intermediates, name, ocsp, now)
-        {
+impl Trust for Given {
+    fn check(&self, chain: ServerChain<'_>) -> Result<(), rustls::Error> {
+        let ServerChain { own, name, .. } = chain;
+        let usual = &self.verifier;
+        match usual.verify_server_cert(own, chain.issuers, name, &[], chain.now) {
             // `openssl req -x509` marks a certificate as an authority, and the verifier refuses those for servers. It
             // has checked the dates before that.
             Err(rustls::Error::InvalidCertificate(CertificateError::Other(_)))
-                if self.certificates.iter().any(|it| **it == **own) =>
+                if self.certificates.iter().any(|given| **given == **own) =>
             {
-                verify_server_name(&ParsedCertificate::try_from(own)?, name)?;
-                Ok(ServerCertVerified::assertion())
+                verify_server_name(&ParsedCertificate::try_from(own)?, name)
             }
-            verdict => verdict,
+            verdict => verdict.map(drop),
         }
     }
-
-    fn verify_tls12_signature(
-        &self,
-        message: &[u8],
-        certificate: &CertificateDer<'_>,
-        signed: &DigitallySignedStruct,
-    ) -> Result<HandshakeSignatureValid, rustls::Error> {
-        self.verifier
-            .verify_tls12_signature(message, certificate, signed)
-    }
-
-    fn verify_tls13_signature(
-        &self,
-        message: &[u8],
-        certificate: &CertificateDer<'_>,
-        signed: &DigitallySignedStruct,
-    ) -> Result<HandshakeSignatureValid, rustls::Error> {
-        self.verifier
-            .verify_tls13_signature(message, certificate, signed)
-    }
-
-    fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
-        self.verifier.supported_verify_schemes()
-    }
-}
-
-/// The algorithms of TLS: those of ring.
-#[allow(deprecated)] // Upstream prefers post-quantum algorithms, which need another C library.
-pub fn crypto() -> CryptoProvider {
-    rustls::crypto::ring::default_provider()
 }

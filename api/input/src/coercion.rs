@@ -368,7 +368,7 @@ fn nearest<'a>(text: &str, mut words: impl Iterator<Item = &'a str> + Clone) -> 
 }
 
 /// What stands there, if it is one value.
-pub(crate) fn typed(node: &Node) -> Option<String> {
+pub fn typed(node: &Node) -> Option<String> {
     match &node.content {
         Content::Text(text) => Some(text.clone()),
         Content::Plain { value, .. } if value.is_null() => None,

@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use muster_model::{HIDDEN, Object, ObjectKind, WebhookFormat};
 use muster_types::bearer;
+use muster_types::values::{replace_leaves, texts};
 use serde_json::Value;
 
 use crate::merge::Fields;
@@ -54,16 +55,12 @@ pub fn hide(kind: ObjectKind, fields: &mut Fields) {
 
 /// Whether a text in this value has [`HIDDEN`] in place of a part of a URL or a token.
 pub fn has_hidden_part(value: &Value) -> bool {
-    match value {
-        Value::String(text) => {
+    texts(value)
+        .filter(|text| text.contains(HIDDEN))
+        .any(|text| {
             let mut urls = text.split("://").skip(1).map(|rest| split_url(rest).0);
-            text.contains(HIDDEN)
-                && (urls.any(|url| url.contains(HIDDEN)) || bearer::has_masked_token(text))
-        }
-        Value::Array(items) => items.iter().any(has_hidden_part),
-        Value::Object(fields) => fields.values().any(has_hidden_part),
-        Value::Null | Value::Bool(_) | Value::Number(_) => false,
-    }
+            urls.any(|url| url.contains(HIDDEN)) || bearer::has_masked_token(&text)
+        })
 }
 
 /// Whether [`hide`] has hidden something in these fields. Nodes up to 0.5.0 would store the placeholder.
@@ -119,12 +116,7 @@ fn is_chat(webhook: &Fields) -> bool {
 }
 
 fn hide_inside(value: &mut Value) {
-    match value {
-        Value::String(text) => *text = masked(text),
-        Value::Array(items) => items.iter_mut().for_each(hide_inside),
-        Value::Object(fields) => fields.values_mut().for_each(hide_inside),
-        Value::Null | Value::Bool(_) | Value::Number(_) => {}
-    }
+    replace_leaves(value, &|leaf| leaf.as_str().map(masked));
 }
 
 fn put_back_inside(sent: &mut Value, stored: &Value) -> bool {
@@ -138,9 +130,7 @@ fn put_back_inside(sent: &mut Value, stored: &Value) -> bool {
         }
         // In an edited list, the position does not say which credential an item had.
         (sent @ Value::Array(_), Value::Array(_)) if !is_unedited(sent, stored) => {
-            let mut originals = Originals::new();
-            collect_originals(stored, &mut originals);
-            is_changed = put_back_unambiguous(sent, &originals);
+            is_changed = put_back_unambiguous(sent, stored);
         }
         (Value::Array(items), Value::Array(known)) => {
             for (item, known) in items.iter_mut().zip(known) {
@@ -174,40 +164,16 @@ fn is_unedited(sent: &Value, stored: &Value) -> bool {
     }
 }
 
-/// Stored texts with a credential, by what an export shows of them.
-type Originals<'a> = BTreeMap<String, BTreeSet<&'a String>>;
-
-fn collect_originals<'a>(stored: &'a Value, originals: &mut Originals<'a>) {
-    match stored {
-        Value::String(text) => {
-            let shown = masked(text);
-            if shown != *text {
-                originals.entry(shown).or_default().insert(text);
-            }
-        }
-        Value::Array(items) => items
-            .iter()
-            .for_each(|item| collect_originals(item, originals)),
-        Value::Object(fields) => fields
-            .values()
-            .for_each(|value| collect_originals(value, originals)),
-        Value::Null | Value::Bool(_) | Value::Number(_) => {}
-    }
-}
-
 /// Puts back each text for which there is only one original.
-fn put_back_unambiguous(sent: &mut Value, originals: &Originals<'_>) -> bool {
-    let put_back = |is_changed, value| put_back_unambiguous(value, originals) || is_changed;
-    match sent {
-        Value::String(text) => {
-            let only = originals.get(text).filter(|all| all.len() == 1);
-            let original = only.and_then(BTreeSet::first);
-            original.map(|original| text.clone_from(original)).is_some()
-        }
-        Value::Array(items) => items.iter_mut().fold(false, put_back),
-        Value::Object(fields) => fields.values_mut().fold(false, put_back),
-        Value::Null | Value::Bool(_) | Value::Number(_) => false,
+fn put_back_unambiguous(sent: &mut Value, stored: &Value) -> bool {
+    let mut originals = BTreeMap::<String, BTreeSet<String>>::new();
+    for text in texts(stored).filter(|text| masked(text) != *text) {
+        originals.entry(masked(&text)).or_default().insert(text);
     }
+    replace_leaves(sent, &|leaf| {
+        let only = originals.get(leaf.as_str()?).filter(|all| all.len() == 1);
+        only?.first().cloned()
+    })
 }
 
 /// A text without Muster's tokens, and without the credentials in its URLs.

@@ -1,6 +1,7 @@
 //! DHCP options as people write them, by number or name. Values are encoded by the registered
 //! type of the option (RFC 2132 and the IANA registry).
 
+pub mod boot;
 mod names;
 mod sending;
 

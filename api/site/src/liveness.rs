@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use muster_raft::Cluster;
+use muster_storage::listing::some_of;
 use muster_storage::model::{Machine, Run};
 use muster_storage::{NodeId, State, Timestamp};
 use muster_types::jobs::Agent;
@@ -117,17 +118,12 @@ pub async fn warning(cluster: &Cluster, runs: &[Run]) -> Option<String> {
     if silent.is_empty() {
         return None;
     }
-    let named = silent.iter().take(NAMED_MAX);
-    let named = named.map(|agent| match &agent.last_heard_at {
+    let named = silent.iter().map(|agent| match &agent.last_heard_at {
         Some(at) => format!("{} (last heard {at})", agent.machine),
         None => agent.machine.clone(),
     });
-    let more = match silent.len().saturating_sub(NAMED_MAX) {
-        0 => String::new(),
-        more => format!(" and {more} more"),
-    };
     Some(format!(
-        "the agent is silent on {}{more}; see `muster agent list`",
-        Vec::from_iter(named).join(", ")
+        "the agent is silent on {}; see `muster agent list`",
+        some_of(named, NAMED_MAX)
     ))
 }

@@ -146,13 +146,6 @@ pub struct Item {
 // Each resource has a schema of its own: see `resource_schemas::shown`.
 schema!(Item, "KIND", inline: false, json_schema!({}));
 
-impl Item {
-    /// The fields that people write, as their kind in the model.
-    pub fn object<T: serde::de::DeserializeOwned>(&self) -> serde_json::Result<T> {
-        T::deserialize(&self.fields)
-    }
-}
-
 /// An item that a search has found, or the fields of it that `fields` names.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Match(pub Value);

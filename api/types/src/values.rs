@@ -7,7 +7,7 @@ use std::fmt;
 
 use muster_model::Timestamp;
 use schemars::{JsonSchema, json_schema};
-use serde::de::{DeserializeOwned, IgnoredAny};
+use serde::de::IgnoredAny;
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::{Map, Value};
 
@@ -173,11 +173,6 @@ impl Fields {
     pub fn of(value: &impl Serialize) -> Self {
         Self(to_json(value))
     }
-
-    /// The fields as a type, for example a kind of object.
-    pub fn read<T: DeserializeOwned>(&self) -> serde_json::Result<T> {
-        T::deserialize(&self.0)
-    }
 }
 
 impl std::ops::Deref for Fields {
@@ -233,4 +228,31 @@ impl<T: Default> Page<T> {
             revision,
         }
     }
+}
+
+/// Everything in a value that is neither a list nor a map.
+pub fn leaves(value: &Value) -> Vec<&Value> {
+    match value {
+        Value::Array(items) => items.iter().flat_map(leaves).collect(),
+        Value::Object(fields) => fields.values().flat_map(leaves).collect(),
+        leaf => vec![leaf],
+    }
+}
+
+/// Replaces each of the [`leaves`] for which `replace` has a result. Returns whether there was one.
+pub fn replace_leaves(value: &mut Value, replace: &impl Fn(&Value) -> Option<String>) -> bool {
+    let inside = |is_changed, inner| replace_leaves(inner, replace) || is_changed;
+    match value {
+        Value::Array(items) => items.iter_mut().fold(false, inside),
+        Value::Object(fields) => fields.values_mut().fold(false, inside),
+        leaf => replace(leaf).map(|text| *leaf = text.into()).is_some(),
+    }
+}
+
+/// The texts and numbers in a value.
+pub fn texts(value: &Value) -> impl Iterator<Item = String> {
+    leaves(value).into_iter().filter_map(|leaf| match leaf {
+        Value::Number(number) => Some(number.to_string()),
+        other => other.as_str().map(str::to_owned),
+    })
 }

@@ -1,7 +1,7 @@
 //! Where the agent keeps its files, and what it remembers there.
 
-use std::fs::{self, DirBuilder, File};
-use std::io::{self, Write as _};
+use std::fs::{self, DirBuilder};
+use std::io;
 use std::os::unix::fs::DirBuilderExt as _;
 use std::path::{Path, PathBuf};
 
@@ -77,25 +77,5 @@ pub fn read<T: DeserializeOwned>(file: &Path) -> io::Result<T> {
 }
 
 pub fn write(file: &Path, value: &impl Serialize) -> io::Result<()> {
-    replace(file, &serde_json::to_vec(value)?, 0o600)
-}
-
-/// After a power cut the file is the old one or the new one.
-pub fn replace(file: &Path, bytes: &[u8], mode: u32) -> io::Result<()> {
-    use std::os::unix::fs::OpenOptionsExt as _;
-    let new = file.with_extension("new");
-    let mut writing = File::options()
-        .write(true)
-        .create(true)
-        .truncate(true)
-        .mode(mode)
-        .open(&new)?;
-    if let Err(error) = writing.write_all(bytes).and_then(|()| writing.sync_all()) {
-        // Half a file must not take the last room of a disk.
-        fs::remove_file(&new).ok();
-        return Err(error);
-    }
-    fs::rename(new, file)?;
-    file.parent()
-        .map_or(Ok(()), |dir| File::open(dir)?.sync_all())
+    muster_common::file::replace(file, &serde_json::to_vec(value)?, 0o600)
 }

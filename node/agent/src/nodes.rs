@@ -6,19 +6,14 @@ use std::net::{SocketAddr, TcpStream};
 use std::sync::Arc;
 use std::time::Duration;
 
+use muster_common::tls::{ServerChain, Trust, Verifier, algorithms, crypto};
 use muster_types::agent::{HOLD_SECS, Login, MESSAGE_MAX};
-use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::client::verify_server_cert_signed_by_trust_anchor;
-use rustls::crypto::{
-    WebPkiSupportedAlgorithms, ring, verify_tls12_signature, verify_tls13_signature,
-};
+use rustls::crypto::ring;
 use rustls::pki_types::pem::PemObject as _;
-use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
+use rustls::pki_types::{CertificateDer, ServerName};
 use rustls::server::ParsedCertificate;
-use rustls::{
-    CertificateError, ClientConfig, ClientConnection, DigitallySignedStruct, RootCertStore,
-    SignatureScheme, StreamOwned,
-};
+use rustls::{CertificateError, ClientConfig, ClientConnection, RootCertStore, StreamOwned};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use socket2::{SockRef, TcpKeepalive};
@@ -190,14 +185,10 @@ pub fn download(url: &str) -> Result<Vec<u8>, Error> {
 }
 
 fn trusting(authority: Option<RootCertStore>) -> Result<Arc<ClientConfig>, Error> {
-    #[allow(deprecated)] // Upstream prefers post-quantum algorithms, which need another C library.
-    let mut provider = ring::default_provider();
+    let mut provider = crypto();
     // A node would choose P-384, which costs it ten times as much for each call.
     provider.kx_groups = vec![ring::kx_group::X25519];
-    let verifier = OfCluster {
-        authority,
-        algorithms: provider.signature_verification_algorithms,
-    };
+    let verifier = Verifier(OfCluster(authority));
     let config = ClientConfig::builder_with_provider(Arc::new(provider))
         .with_safe_default_protocol_versions()?;
     Ok(Arc::new(
@@ -270,70 +261,32 @@ fn answer_from(stream: impl Read, most: usize) -> Result<Vec<u8>, Error> {
 
 /// Trusts every certificate of the cluster's authority, which signs only those of nodes.
 #[derive(Debug)]
-struct OfCluster {
-    authority: Option<RootCertStore>,
-    algorithms: WebPkiSupportedAlgorithms,
-}
+struct OfCluster(Option<RootCertStore>);
 
-impl ServerCertVerifier for OfCluster {
-    fn verify_server_cert(
-        &self,
-        own: &CertificateDer<'_>,
-        others: &[CertificateDer<'_>],
-        _: &ServerName<'_>,
-        _: &[u8],
-        now: UnixTime,
-    ) -> Result<ServerCertVerified, rustls::Error> {
-        let Some(authority) = &self.authority else {
-            return Ok(ServerCertVerified::assertion());
+impl Trust for OfCluster {
+    fn check(&self, chain: ServerChain<'_>) -> Result<(), rustls::Error> {
+        let Some(authority) = &self.0 else {
+            return Ok(());
         };
-        let own = ParsedCertificate::try_from(own)?;
-        let check = |at| {
-            verify_server_cert_signed_by_trust_anchor(
-                &own,
-                authority,
-                others,
-                at,
-                self.algorithms.all,
-            )
-        };
+        let (own, all) = (ParsedCertificate::try_from(chain.own)?, algorithms().all);
+        let check =
+            |at| verify_server_cert_signed_by_trust_anchor(&own, authority, chain.issuers, at, all);
         // The clock of a new machine may say any year, so the certificate is checked at a time when it was valid.
-        match check(now) {
+        match check(chain.now) {
             Err(rustls::Error::InvalidCertificate(
                 CertificateError::NotValidYetContext { not_before: at, .. }
                 | CertificateError::ExpiredContext { not_after: at, .. },
             )) => check(at),
             other => other,
         }
-        .map(|()| ServerCertVerified::assertion())
-    }
-
-    fn verify_tls12_signature(
-        &self,
-        message: &[u8],
-        certificate: &CertificateDer<'_>,
-        signed: &DigitallySignedStruct,
-    ) -> Result<HandshakeSignatureValid, rustls::Error> {
-        verify_tls12_signature(message, certificate, signed, &self.algorithms)
-    }
-
-    fn verify_tls13_signature(
-        &self,
-        message: &[u8],
-        certificate: &CertificateDer<'_>,
-        signed: &DigitallySignedStruct,
-    ) -> Result<HandshakeSignatureValid, rustls::Error> {
-        verify_tls13_signature(message, certificate, signed, &self.algorithms)
-    }
-
-    fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
-        self.algorithms.supported_schemes()
     }
 }
 
 #[cfg(test)]
 mod tests {
     use rcgen::{CertificateParams, CertifiedIssuer, KeyPair, date_time_ymd};
+    use rustls::client::danger::ServerCertVerifier as _;
+    use rustls::pki_types::UnixTime;
 
     use super::*;
 
@@ -348,12 +301,7 @@ mod tests {
     fn a_wrong_clock_does_not_matter_but_a_wrong_authority_does() -> Result<(), Error> {
         let (own, foreign, mut roots) = (authority()?, authority()?, RootCertStore::empty());
         roots.add(own.der().clone())?;
-        #[allow(deprecated)] // As in `trusting`.
-        let algorithms = ring::default_provider().signature_verification_algorithms;
-        let verifier = OfCluster {
-            authority: Some(roots),
-            algorithms,
-        };
+        let verifier = Verifier(OfCluster(Some(roots)));
         let mut node = CertificateParams::default();
         (node.not_before, node.not_after) = (date_time_ymd(2020, 1, 1), date_time_ymd(2030, 1, 1));
         for (issuer, is_trusted) in [(&own, true), (&foreign, false)] {

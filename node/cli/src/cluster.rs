@@ -15,7 +15,7 @@ use super::drill::DrillCommand;
 use super::duration::duration;
 use super::output::{aligned, table};
 use super::upgrade::UpgradeCommand;
-use super::{Context, Error, node_removal, upgrade};
+use super::{Context, Error, node_removal, requests, upgrade};
 
 /// `muster cluster`.
 #[derive(Debug, Subcommand)]
@@ -197,7 +197,7 @@ pub async fn run(context: &Context, command: ClusterCommand) -> Result<(), Error
         } => {
             let impact = node_removal::impact(context, &node).await?;
             let warnings = impact.map(|impact| impact.warnings).unwrap_or_default();
-            node_removal::warn(&warnings);
+            requests::warn(&warnings);
             upgrade::drain(context, &node, wait).await?;
             let next = if warnings.is_empty() {
                 "you can stop it now"

@@ -2,6 +2,8 @@
 
 use std::io::{self, IsTerminal as _};
 
+use muster_model::listing;
+
 use super::Error;
 
 /// How many names stand before a question.
@@ -35,8 +37,5 @@ pub fn require(question: &str) -> Result<(), Error> {
 
 /// The first of these names, and how many more there are.
 pub fn some_of(names: &[String]) -> String {
-    match names.split_at_checked(NAMED_MAX) {
-        Some((first, rest @ [_, ..])) => format!("{} and {} more", first.join(", "), rest.len()),
-        _ => names.join(", "),
-    }
+    listing::some_of(names, NAMED_MAX)
 }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::fs::{self, DirBuilder, File};
-use std::io::{self, Write as _};
+use std::io;
 use std::os::unix::fs::{DirBuilderExt as _, OpenOptionsExt as _};
 use std::path::{Path, PathBuf};
 
@@ -204,14 +204,8 @@ impl Store {
 
     /// Replaces a file of the store in one step, with mode 0600. Call it within [`Store::change`].
     pub fn write(&self, path: &Path, text: &str) -> Result<(), Error> {
-        let write = || -> io::Result<()> {
-            let mut file = tempfile::NamedTempFile::new_in(&self.0)?;
-            file.write_all(text.as_bytes())?;
-            file.as_file().sync_all()?;
-            file.persist(path)?;
-            Ok(())
-        };
-        write().map_err(|error| self.unwritable(&error))
+        muster_common::file::replace(path, text.as_bytes(), 0o600)
+            .map_err(|error| self.unwritable(&error))
     }
 
     fn lock(&self) -> io::Result<File> {

@@ -52,9 +52,7 @@ pub async fn run(context: &Context, verb: DhcpVerb) -> Result<(), Error> {
             server,
         )?,
     };
-    for warning in &warnings {
-        eprintln!("muster: warning: {warning}");
-    }
+    crate::requests::warn(&warnings);
     // In JSON, a byte takes up to three characters.
     let size = |it: &Exchange| {
         3 * (it.request.0.len() + it.reply.as_ref().map_or(0, |it| it.0.len())) + 100

@@ -7,6 +7,7 @@ use muster_client::{Call, Error as ClientError};
 use muster_types::cluster::{DELETE_NODE, GET_CLUSTER, GET_NODE_IMPACT, LastCopy, NodeImpact};
 use tokio::time::Instant;
 
+use super::requests::warn;
 use super::{Context, Error, confirm};
 
 /// Between two lines of progress.
@@ -113,12 +114,5 @@ pub async fn remind_of_confirmation(context: &Context) {
         eprintln!(
             "muster: power the removed node {node} off for good or delete its data, and then run `muster cluster confirm-off {node}`"
         );
-    }
-}
-
-/// Prints the warnings of a server.
-pub fn warn(warnings: &[String]) {
-    for warning in warnings {
-        eprintln!("muster: warning: {warning}");
     }
 }

@@ -79,9 +79,7 @@ pub fn tell_of_trial(told: &Told) {
     let Some(trial) = &told.trial else {
         return;
     };
-    for warning in &trial.warnings {
-        eprintln!("muster: warning: {warning}");
-    }
+    warn(&trial.warnings);
     for it in &trial.failures {
         eprintln!(
             "muster: machine `{}`, {}: {}",

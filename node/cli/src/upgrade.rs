@@ -12,8 +12,8 @@ use serde_json::Value;
 use tokio::time::Instant;
 
 use super::duration::duration;
-use super::node_removal::warn;
 use super::output::table;
+use super::requests::warn;
 use super::{Context, Error};
 
 /// Pause between two checks of the transfers that still run on a draining node.

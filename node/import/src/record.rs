@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 
 use muster_input::read::{self, Content, Field, Node};
-use serde_json::Value;
+pub use muster_input::typed as text_of;
 
 use super::files::Text;
 use super::report::{Place, Report};
@@ -58,19 +58,6 @@ pub fn documents(file: &Text) -> Result<Vec<Node>, Error> {
         }
         Error::Usage(muster_input::file::lines(&lines))
     })
-}
-
-/// A single value as text.
-pub fn text_of(node: &Node) -> Option<String> {
-    match &node.content {
-        Content::Text(text) => Some(text.clone()),
-        Content::Plain {
-            value: Value::Null, ..
-        }
-        | Content::List(_)
-        | Content::Map(_) => None,
-        Content::Plain { typed, value } => Some(typed.clone().unwrap_or_else(|| value.to_string())),
-    }
 }
 
 /// The items of a list. Anything else but null is one item.

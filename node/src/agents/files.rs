@@ -118,11 +118,6 @@ fn returned(file: &LeftFile) -> ReturnedFile {
     }
 }
 
-/// Whether the cluster can store files.
-pub(super) fn are_taken(state: &State) -> bool {
-    state.supports(Feature::JobFiles)
-}
-
 /// Decides about the files of an ending that the state awaits from the agent of `worker`.
 pub(super) async fn judge(
     agents: &Agents,
@@ -148,7 +143,7 @@ pub(super) async fn judge(
 }
 
 fn check(state: &State, files: &[LeftFile]) -> Result<(), String> {
-    if !are_taken(state) {
+    if !state.supports(Feature::JobFiles) {
         return Err(LeftFile::NEEDS_UPGRADE.to_owned());
     }
     if !state.has_room_for_logs() {

@@ -6,12 +6,12 @@ use std::net::IpAddr;
 use muster_render::template::{self, NodeView, RenderContext, StepScript, nodes_for};
 use muster_storage::command::StepReport;
 use muster_storage::model::{Job, Run};
-use muster_storage::{Revision, State};
+use muster_storage::{Feature, Revision, State};
 use muster_types::agent::{Proxy, Script, Ticket};
 use serde_json::Value;
 use uuid::Uuid;
 
-use super::{Agents, Refusal, files, secrets};
+use super::{Agents, Refusal, secrets};
 
 /// The param with the proxy of installs and scripts.
 const PROXY: &str = "http-proxy";
@@ -61,7 +61,7 @@ pub(super) async fn render(
             secrets: named,
             timeout_secs: task.timeout().into(),
             unstoppable: task.unstoppable,
-            takes_files: files::are_taken(state),
+            takes_files: state.supports(Feature::JobFiles),
             proxy: proxy(state, job, run, &context.nodes),
         };
         Some((run.machine, rendering, script))

@@ -138,17 +138,8 @@ impl Found<'_> {
 
     fn add_param(&mut self, sealed: &Sealed, place: &str) {
         let bytes = self.open(sealed, place).unwrap_or_default();
-        self.add_value(serde_json::from_slice(&bytes).unwrap_or_default());
-    }
-
-    fn add_value(&mut self, value: Value) {
-        match value {
-            Value::String(text) => self.add_text(text),
-            Value::Number(number) => self.add_text(number.to_string()),
-            Value::Array(items) => items.into_iter().for_each(|it| self.add_value(it)),
-            Value::Object(fields) => fields.into_values().for_each(|it| self.add_value(it)),
-            Value::Null | Value::Bool(_) => {}
-        }
+        let value = serde_json::from_slice(&bytes).unwrap_or_default();
+        muster_types::values::texts(&value).for_each(|text| self.add_text(text));
     }
 
     fn add_text(&mut self, text: String) {

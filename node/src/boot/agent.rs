@@ -84,7 +84,7 @@ type Decision = (Reply, Option<(Actor, DiscoveryCommand)>);
 
 fn decide(
     state: &State,
-    sighting: DiscoveryReport,
+    mut sighting: DiscoveryReport,
     has_token: bool,
     now: Timestamp,
 ) -> Result<Decision, &'static str> {
@@ -96,6 +96,9 @@ fn decide(
     };
     if !state.supports(needed) {
         return Err("this cluster cannot store reports yet; run `muster cluster finalize`");
+    }
+    for disk in &mut sighting.hardware.disks {
+        disk.firmware_raid &= state.supports(Feature::UnusableDisks);
     }
     let (mac, subnet) = (sighting.mac, state.boot_subnet(source));
     let is_its = holds(state, mac, source);

@@ -2,6 +2,7 @@
 
 use std::net::Ipv4Addr;
 
+use muster_input::options::boot::BootSettings;
 use muster_storage::model::{Loader, Platform};
 
 use super::request::{Firmware, Request};
@@ -31,18 +32,10 @@ pub struct Boot {
 /// Boot data that the site has configured. It overrides the defaults.
 #[derive(Clone, Debug, Default)]
 pub struct Overrides {
-    /// `next_server`.
-    pub next_server: Option<Ipv4Addr>,
-    /// Option 66.
-    pub server_name: Option<String>,
+    /// The server and the file. That file wins over `loader`.
+    pub site: BootSettings,
     /// Whether option 66 is sent as it is set, even if it is another address than `next_server`.
     pub keeps_server_name: bool,
-    /// Whether the subnet's `exact_boot_data` holds for the client.
-    pub is_exact: bool,
-    /// `boot_file`, or else option 67. It wins over `loader`.
-    pub file: Option<String>,
-    /// Option 67, if there is a `boot_file` too.
-    pub file_option: Option<String>,
     /// The loader that the machine, its profiles or its subnet name.
     pub loader: Option<Loader>,
     /// Whether iPXE reads its script by TFTP. It then keeps asking until some node holds the service address; by HTTP it
@@ -52,29 +45,22 @@ pub struct Overrides {
     pub vendor_options: Option<Vec<u8>>,
 }
 
-impl Overrides {
-    /// The boot data as it is configured, without options for firmware. `usual` is the server of a file that names none.
-    pub fn plain(&self, usual: Option<Ipv4Addr>) -> Boot {
-        let file = self.file.clone().unwrap_or_default();
-        let needs_server = !file.is_empty() && !file.contains("://") && self.server_name.is_none();
-        let mut server = self.next_server.or(usual.filter(|_| needs_server));
-        let mut server_name = self.server_name.clone();
-        if !self.is_exact {
-            server = server.or(self.named_server());
-            server_name = server_name.or_else(|| server.map(|address| address.to_string()));
-        }
-        Boot {
-            server,
-            server_name,
-            file,
-            file_option: self.file_option.clone(),
-            options: Vec::new(),
-        }
+/// The boot data as it is configured, without options for firmware. `usual` is the server of a file that names none.
+pub fn plain(site: &BootSettings, usual: Option<Ipv4Addr>) -> Boot {
+    let file = site.file.clone().unwrap_or_default();
+    let needs_server = !file.is_empty() && !file.contains("://") && site.server_name.is_none();
+    let mut server = site.next_server.or(usual.filter(|_| needs_server));
+    let mut server_name = site.server_name.clone();
+    if !site.is_exact {
+        server = server.or(site.named_server());
+        server_name = server_name.or_else(|| server.map(|address| address.to_string()));
     }
-
-    /// Option 66, if it is an address.
-    fn named_server(&self) -> Option<Ipv4Addr> {
-        self.server_name.as_deref()?.parse().ok()
+    Boot {
+        server,
+        server_name,
+        file,
+        file_option: site.file_option.clone(),
+        options: Vec::new(),
     }
 }
 
@@ -166,19 +152,18 @@ fn completed(
     overrides: &Overrides,
 ) -> Option<Boot> {
     let ours = || file(request, firmware, address, boot_port, overrides);
-    // If iPXE is configured for all clients, iPXE itself must not get it: it would load itself in a loop.
-    let runs_scripts = firmware == Firmware::Ipxe && request.ipxe_fetches_by_http;
-    let is_no_loop = |file: &String| !(runs_scripts && Loader::is_ipxe(file));
-    let written = overrides.file.clone().filter(is_no_loop);
-    let named = overrides.named_server();
-    let server = overrides.next_server.or(named).unwrap_or(address);
-    let keeps_name = overrides.keeps_server_name || named.is_none();
-    let kept_name = overrides.server_name.clone().filter(|_| keeps_name);
+    let mut site = overrides.site.clone();
+    if firmware == Firmware::Ipxe && request.ipxe_fetches_by_http {
+        site = site.for_ipxe();
+    }
+    let server = site.server().unwrap_or(address);
+    let keeps_name = overrides.keeps_server_name || site.named_server().is_none();
+    let kept_name = site.server_name.filter(|_| keeps_name);
     Some(Boot {
         server: Some(server),
         server_name: kept_name.or_else(|| Some(server.to_string())),
-        file: written.or_else(ours)?,
-        file_option: overrides.file_option.clone().filter(is_no_loop),
+        file: site.file.or_else(ours)?,
+        file_option: site.file_option,
         options: Vec::new(),
     })
 }
@@ -193,8 +178,8 @@ pub fn boot(
     proxy: bool,
 ) -> Option<Boot> {
     let firmware = request.firmware?;
-    let mut boot = if overrides.is_exact && overrides.file.is_some() {
-        overrides.plain(Some(address))
+    let mut boot = if overrides.site.is_exact && overrides.site.file.is_some() {
+        plain(&overrides.site, Some(address))
     } else {
         completed(request, firmware, address, boot_port, overrides)?
     };

@@ -5,6 +5,7 @@ use std::mem::MaybeUninit;
 use std::net::{Ipv4Addr, SocketAddrV4};
 
 use socket2::{Domain, Protocol, SockFilter, Socket, Type};
+use tokio::io::Interest;
 use tokio::io::unix::AsyncFd;
 
 use crate::batch_socket;
@@ -28,7 +29,6 @@ impl EchoSocket {
     /// Opens the socket.
     pub fn open(identifier: u16) -> io::Result<Self> {
         let socket = Socket::new(Domain::IPV4, Type::RAW, Some(Protocol::ICMPV4))?;
-        socket.set_nonblocking(true)?;
         socket.attach_filter(&[
             // Skip the IP header, then load the type and the identifier. Accept replies to us, drop the rest.
             SockFilter::new(0xb1, 0, 0, 0),
@@ -59,19 +59,13 @@ impl EchoSocket {
     /// Waits for a reply, and returns its sender.
     pub async fn next(&self) -> io::Result<Ipv4Addr> {
         loop {
-            let mut ready = self.socket.readable().await?;
             let mut buffer = [MaybeUninit::uninit(); 128];
-            let read = |socket: &AsyncFd<Socket>| socket.get_ref().recv_from(&mut buffer);
-            match ready.try_io(read) {
-                Ok(Ok((_octets, from))) => {
-                    if let Some(from) = from.as_socket_ipv4() {
-                        return Ok(*from.ip());
-                    }
-                }
+            let read = |socket: &Socket| Ok(socket.recv_from(&mut buffer)?.1.as_socket_ipv4());
+            match self.socket.async_io(Interest::READABLE, read).await {
+                Ok(Some(from)) => return Ok(*from.ip()),
                 // An error from an earlier request is not a reply.
-                Ok(Err(problem)) if is_of_one_request(&problem) => {}
-                Ok(Err(problem)) => return Err(problem),
-                Err(_would_block) => {}
+                Err(problem) if !is_of_one_request(&problem) => return Err(problem),
+                _ => {}
             }
         }
     }

@@ -5,12 +5,9 @@ use std::net::{IpAddr, Ipv4Addr};
 use std::path::Path;
 
 use muster_storage::Mac;
-use nix::ifaddrs::getifaddrs;
-use nix::libc;
 use nix::net::if_::{InterfaceFlags, if_indextoname, if_nametoindex};
-use nix::sys::socket::LinkAddr;
 
-use crate::ethernet::interface_of;
+use crate::ethernet::interface_entries;
 
 /// Where the kernel describes the interfaces.
 const INTERFACES: &str = "/sys/class/net";
@@ -74,25 +71,10 @@ fn permanent(name: &str) -> Option<Mac> {
 pub fn cards(own: IpAddr) -> nix::Result<Option<Vec<Mac>>> {
     let (mut addressed, mut cards) = (BTreeSet::new(), Vec::new());
     let mut is_there = false;
-    for entry in getifaddrs()? {
-        let Some(address) = entry.address else {
-            continue;
-        };
-        let name = interface_of(&entry);
-        if let Some(address) = address.as_sockaddr_in() {
-            addressed.insert(name.to_owned());
-            is_there |= address.ip() == own;
-        }
-        if let Some(address) = address.as_sockaddr_in6() {
-            if !address.ip().is_unicast_link_local() {
-                addressed.insert(name.to_owned());
-            }
-            is_there |= address.ip() == own;
-        }
-        let link = address.as_link_addr();
-        let link = link.filter(|link| link.hatype() == libc::ARPHRD_ETHER);
-        let mac = link.and_then(LinkAddr::addr);
-        cards.extend(mac.map(|mac| (name.to_owned(), Mac(mac))));
+    for entry in interface_entries()? {
+        addressed.extend(entry.routable().map(|_| entry.name.clone()));
+        is_there |= entry.address.is_some_and(|address| address.addr() == own);
+        cards.extend(entry.mac.map(|mac| (entry.name, mac)));
     }
     cards.retain(|(name, _)| addressed.contains(name) || is_card(name));
     let own = cards.iter().filter_map(|(name, _)| permanent(name));
@@ -123,11 +105,11 @@ impl Interfaces {
     pub fn routed(&self) -> nix::Result<Routed> {
         let (mut addresses, mut wanted) = (Vec::new(), BTreeSet::new());
         let mut by_any = *self == Self::All;
-        for entry in getifaddrs()? {
+        for entry in interface_entries()? {
             if !entry.flags.contains(InterfaceFlags::IFF_UP) {
                 continue;
             }
-            let name = interface_of(&entry);
+            let name = entry.name.as_str();
             let no_link = has_no_link(entry.flags);
             if let Self::Named(names) = self
                 && names.iter().any(|wanted| wanted == name)
@@ -135,9 +117,7 @@ impl Interfaces {
                 by_any |= no_link;
                 wanted.extend(if_nametoindex(name));
             }
-            let address = entry.address.as_ref().and_then(|it| it.as_sockaddr_in());
-            let address = address.map(|address| address.ip());
-            addresses.extend(address.filter(|it| no_link && !it.is_loopback()));
+            addresses.extend(entry.ipv4().filter(|it| no_link && !it.is_loopback()));
         }
         if !by_any && wanted.is_empty() {
             addresses.clear();
@@ -157,15 +137,10 @@ impl Interfaces {
     /// The interfaces to serve now, by name.
     pub fn present(&self) -> nix::Result<BTreeMap<String, Interface>> {
         let mut found: BTreeMap<String, Interface> = BTreeMap::new();
-        for entry in getifaddrs()? {
-            let name = interface_of(&entry);
+        for entry in interface_entries()? {
+            let name = entry.name.as_str();
             let up = entry.flags.contains(InterfaceFlags::IFF_UP);
-            let address = entry
-                .address
-                .as_ref()
-                .and_then(|address| address.as_sockaddr_in())
-                .map(|address| address.ip());
-            let (true, Some(address)) = (up && self.wants(name, entry.flags), address) else {
+            let (true, Some(address)) = (up && self.wants(name, entry.flags), entry.ipv4()) else {
                 continue;
             };
             // It may be gone since it was listed.

@@ -4,13 +4,12 @@ use std::net::Ipv4Addr;
 use std::time::Duration;
 use std::{fs, io};
 
-use ipnet::Ipv4Net;
+use ipnet::IpNet;
 use muster_site::node::HostNetwork;
-use nix::ifaddrs::{InterfaceAddress, getifaddrs};
 
 use super::foreign::is_foreign;
 use super::{Server, search};
-use crate::ethernet::interface_of;
+use crate::ethernet::interface_entries;
 
 /// Where hosts list their DNS servers. With systemd-resolved, the first file names only a stub on the loopback.
 const RESOLVER_FILES: [&str; 2] = ["/etc/resolv.conf", "/run/systemd/resolve/resolv.conf"];
@@ -22,15 +21,17 @@ impl Server {
         let gateways = gateways_in(&fs::read_to_string("/proc/net/route").unwrap_or_default());
         let dns_servers = dns_servers();
         let mut networks: Vec<HostNetwork> = Vec::new();
-        for entry in getifaddrs().into_iter().flatten() {
-            let interface = interface_of(&entry);
-            let Some(address) = prefix_of(&entry).filter(|_| served.contains_key(interface)) else {
+        for entry in interface_entries().into_iter().flatten() {
+            let interface = entry.name.as_str();
+            let Some(IpNet::V4(address)) = entry.address else {
                 continue;
             };
             let is_listed = |known: &HostNetwork| {
                 known.interface == interface && known.address.contains(&address)
             };
-            if !networks.iter().any(is_listed) {
+            // A /32 is alone in its network.
+            let is_served = served.contains_key(interface) && address.prefix_len() < 32;
+            if is_served && !networks.iter().any(is_listed) {
                 networks.push(HostNetwork {
                     interface: interface.to_owned(),
                     address,
@@ -65,15 +66,6 @@ impl Server {
                 .collect()
         }))
     }
-}
-
-/// An IPv4 address with its prefix, unless it is alone in its network.
-fn prefix_of(entry: &InterfaceAddress) -> Option<Ipv4Net> {
-    let address = entry.address?.as_sockaddr_in()?.ip();
-    let netmask = entry.netmask?.as_sockaddr_in()?.ip();
-    Ipv4Net::with_netmask(address, netmask)
-        .ok()
-        .filter(|prefix| prefix.prefix_len() < 32)
 }
 
 /// The default gateways in the kernel's table of routes. It prints the bytes of an address as one native number.

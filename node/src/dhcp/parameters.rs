@@ -3,6 +3,9 @@
 use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr};
 
+use muster_input::options::boot::{
+    BOOT_FILE, BootSettings, SERVER_NAME, boots_from_muster, deciding, option,
+};
 use muster_input::options::{self, BadOption, is_template};
 use muster_storage::State;
 use muster_storage::model::{Member, Subnet, SubnetMode};
@@ -16,8 +19,6 @@ use crate::boot::first_loader::{FirstLoader, LoaderFiles, LoaderSource, peer_for
 const ROUTERS: u8 = 3;
 const HOST_NAME: u8 = 12;
 const VENDOR_OPTIONS: u8 = 43;
-const BOOT_SERVER_NAME: u8 = 66;
-const BOOT_FILE: u8 = 67;
 /// Classless static routes, under both option codes that clients use.
 const ROUTES: [u8; 2] = [121, 249];
 
@@ -35,24 +36,20 @@ pub fn boot(
 ) -> Option<Boot> {
     let client = &request.client;
     let vendor_options = vendor_options(request, subnet, &layers, view);
-    let is_moved = boots_from_muster(&layers);
-    if is_moved {
-        layers.truncate(1);
-    }
-    let is_exact = subnet.exact_boot_data && !is_moved;
+    layers.truncate(deciding(&layers).len());
     if request.firmware.is_none() {
-        return for_device(request, subnet, view, layers, is_exact).filter(|_| !proxy);
+        return for_device(request, subnet, view, layers).filter(|_| !proxy);
     }
     let mut overrides = Overrides {
         script_by_tftp: view.service_address.is_some(),
         vendor_options,
         keeps_server_name: subnet.keep_option_66,
-        is_exact,
-        ..configured(&layers, view)
+        site: configured(subnet, &layers, view),
+        loader: None,
     };
     // The client goes on to its disk, or to a proxyDHCP server.
-    if overrides.file.as_deref() == Some("") && !is_proxy_menu(request, subnet, &overrides) {
-        return plain(&overrides, None).filter(|_| !proxy);
+    if overrides.site.file.as_deref() == Some("") && !is_proxy_menu(request, subnet, &overrides) {
+        return plain(&overrides.site, None).filter(|_| !proxy);
     }
     let loader = firmware::platform_of(request).map(|platform| {
         FirstLoader::of(
@@ -63,7 +60,7 @@ pub fn boot(
             &loader_files(view),
         )
     });
-    let is_loaded = overrides.file.is_none() && request.firmware != Some(Firmware::Ipxe);
+    let is_loaded = overrides.site.file.is_none() && request.firmware != Some(Firmware::Ipxe);
     let (address, boot_port) = loader_server(
         state,
         request,
@@ -73,12 +70,6 @@ pub fn boot(
     );
     overrides.loader = loader.and_then(|loader| loader.special);
     firmware::boot(request, address, boot_port, &overrides, proxy)
-}
-
-/// Whether the client is a machine with `next_server: muster`.
-fn boots_from_muster(layers: &[Layer<'_>]) -> bool {
-    let first = layers.first().map(|layer| layer.source);
-    matches!(first, Some(LayerSource::Machine(machine)) if machine.boots_from_muster())
 }
 
 /// Whether the client gets no configured option 43. That may be the menu of another boot server, which firmware and iPXE
@@ -94,7 +85,7 @@ fn is_proxy_menu(request: &Request, subnet: &Subnet, overrides: &Overrides) -> b
         .as_ref()
         .is_some_and(|menu| !menu.is_empty());
     has_menu
-        && overrides.is_exact
+        && overrides.site.is_exact
         && subnet.mode == SubnetMode::Proxy
         && request.firmware == Some(Firmware::Pxe)
 }
@@ -116,32 +107,11 @@ fn vendor_options(
     Some(written(key, value, view).ok()?.1)
 }
 
-/// The name and the value of an option, from the first layer that has it.
-fn option<'a>(
-    layers: impl IntoIterator<Item = &'a Layer<'a>>,
-    code: u8,
-) -> Option<(&'a String, &'a String)> {
-    let mut all = layers.into_iter().flat_map(|it| it.options.iter().rev());
-    all.find(|(key, _)| options::code_of(key) == Ok(code))
-}
-
 /// The boot server and the file that layers name.
-fn configured(layers: &[Layer<'_>], view: &PeerView<'_>) -> Overrides {
-    let text = |code| {
-        let text = rendered(code, option(layers, code)?.1, view).ok()?;
-        String::from_utf8(options::encode(code, &text).ok()?).ok()
-    };
-    let (file, file_option) = match layers.iter().find_map(|it| it.boot_file) {
-        Some(file) => (Some(file.to_owned()), text(BOOT_FILE)),
-        None => (text(BOOT_FILE), None),
-    };
-    Overrides {
-        next_server: layers.iter().find_map(|it| it.next_server),
-        server_name: text(BOOT_SERVER_NAME).filter(|it| !it.is_empty()),
-        file,
-        file_option: file_option.filter(|it| !it.is_empty()),
-        ..Overrides::default()
-    }
+fn configured(subnet: &Subnet, layers: &[Layer<'_>], view: &PeerView<'_>) -> BootSettings {
+    BootSettings::of(subnet, layers, |code, value| {
+        rendered(code, value, view).ok()
+    })
 }
 
 /// Boot data for a switch, a phone or a U-Boot board. It comes from its reservation and from the classes that name it,
@@ -151,7 +121,6 @@ fn for_device(
     subnet: &Subnet,
     view: &PeerView<'_>,
     mut layers: Vec<Layer<'_>>,
-    is_exact: bool,
 ) -> Option<Boot> {
     let is_installer = request.client.traits.vendor_class.as_deref() == Some(DEBIAN_INSTALLER);
     let names_it = |layer: &Layer<'_>| match layer.source {
@@ -159,7 +128,7 @@ fn for_device(
         LayerSource::Reservation(_) => {
             let has = |code| option([layer], code).is_some();
             let has_field = layer.next_server.is_some() || layer.boot_file.is_some();
-            has_field || has(BOOT_SERVER_NAME) || has(BOOT_FILE)
+            has_field || has(SERVER_NAME) || has(BOOT_FILE)
         }
         LayerSource::Class(class) if is_installer => class
             .condition
@@ -178,16 +147,12 @@ fn for_device(
         .next_server
         .or(view.service_address)
         .unwrap_or(view.address);
-    let overrides = Overrides {
-        is_exact,
-        ..configured(&layers, view)
-    };
-    plain(&overrides, Some(usual))
+    plain(&configured(subnet, &layers, view), Some(usual))
 }
 
-/// [`Overrides::plain`], unless nothing is configured.
-fn plain(overrides: &Overrides, usual: Option<Ipv4Addr>) -> Option<Boot> {
-    Some(overrides.plain(usual)).filter(|boot| *boot != Boot::default())
+/// [`firmware::plain`], unless nothing is configured.
+fn plain(site: &BootSettings, usual: Option<Ipv4Addr>) -> Option<Boot> {
+    Some(firmware::plain(site, usual)).filter(|boot| *boot != Boot::default())
 }
 
 /// Where a client fetches its loader. Without one it is the virtual IP or this node: iPXE gets its script there, and the
@@ -281,7 +246,7 @@ pub fn network(
         for (key, value) in layer.options {
             match written(key, value, view) {
                 // Boot data, which not every client gets.
-                Ok((BOOT_SERVER_NAME | BOOT_FILE, _)) => {}
+                Ok((SERVER_NAME | BOOT_FILE, _)) => {}
                 Ok((code, value)) => drop(parameters.insert(code, value)),
                 Err(problem) => {
                     tracing::debug!(subnet = subnet.name, error = %problem, "a DHCP option cannot be sent and is left out");

@@ -61,7 +61,6 @@ pub async fn servers(interface: &Interface, wait: Duration) -> io::Result<BTreeS
 fn listen_socket(index: u32) -> io::Result<AsyncFd<Socket>> {
     // With protocol 0, nothing is received until the filter is in place.
     let socket = Socket::new(Domain::PACKET, Type::DGRAM, None)?;
-    socket.set_nonblocking(true)?;
     socket.attach_filter(&[
         // Load the protocol, skip the IP header, and load the ports. Accept UDP from port 67 or to port 68: dnsmasq
         // answers an INFORM at the port that sent it.

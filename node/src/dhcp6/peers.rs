@@ -4,14 +4,14 @@ use std::collections::BTreeMap;
 use std::net::Ipv6Addr;
 use std::time::{Duration, Instant};
 
+use futures::StreamExt as _;
 use muster_raft::Cluster;
 use muster_storage::NodeId;
 use muster_storage::model::Subnet6;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
-use tokio::sync::broadcast::error::RecvError;
 
-use crate::gossip::Gossip;
+use crate::gossip::{Gossip, received};
 
 /// How long the word of a peer counts. A healthy one repeats it twice a second.
 const FRESH: Duration = Duration::from_millis(1500);
@@ -34,19 +34,11 @@ pub struct ListeningPeers(Mutex<BTreeMap<NodeId, (Listening, Instant)>>);
 impl ListeningPeers {
     /// Notes what peers say, until the node stops.
     pub async fn follow(&self, cluster: &Cluster) {
-        let mut gossips = cluster.gossips();
-        loop {
-            match gossips.recv().await {
-                Ok((peer, bytes)) => {
-                    if let Some(listening) = Listening::decode(&bytes) {
-                        let mut peers = self.0.lock();
-                        peers.retain(|_, (_, heard)| heard.elapsed() < FRESH);
-                        peers.insert(peer, (listening, Instant::now()));
-                    }
-                }
-                Err(RecvError::Lagged(_)) => {}
-                Err(RecvError::Closed) => return,
-            }
+        let mut messages = received(cluster);
+        while let Some((peer, listening)) = messages.next().await {
+            let mut peers = self.0.lock();
+            peers.retain(|_, (_, heard)| heard.elapsed() < FRESH);
+            peers.insert(peer, (listening, Instant::now()));
         }
     }
 

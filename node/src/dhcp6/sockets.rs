@@ -17,7 +17,7 @@ use socket2::{Domain, Protocol, SockFilter, Socket, Type};
 use tokio::io::Interest;
 use tokio::io::unix::AsyncFd;
 
-use crate::batch_socket;
+use crate::batch_socket::register;
 use crate::ethernet::frame::link_address;
 
 /// The port of servers and relays.
@@ -47,11 +47,6 @@ pub struct Datagram {
     pub index: u32,
     /// The source MAC, if it came by a [`LinkSocket`].
     pub frame_source: Option<Mac>,
-}
-
-fn register(socket: Socket) -> io::Result<AsyncFd<Socket>> {
-    socket.set_nonblocking(true)?;
-    batch_socket::register(socket)
 }
 
 /// Port 547 on all addresses.

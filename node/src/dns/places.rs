@@ -5,21 +5,17 @@ use std::collections::BTreeSet;
 use std::net::IpAddr;
 
 use ipnet::IpNet;
-use nix::ifaddrs::getifaddrs;
 
 use crate::dhcp::Interfaces;
-use crate::ethernet::interface_of;
+use crate::ethernet::interface_entries;
 
 /// The name of an interface, and one of its addresses.
 pub type Place = (String, IpAddr);
 
 /// The IPv4 addresses of this host.
 pub fn ipv4_of_host() -> Vec<Place> {
-    let entries = getifaddrs().into_iter().flatten();
-    let places = entries.filter_map(|entry| {
-        let address = entry.address.as_ref()?.as_sockaddr_in()?.ip();
-        Some((interface_of(&entry).to_owned(), address.into()))
-    });
+    let entries = interface_entries().into_iter().flatten();
+    let places = entries.filter_map(|entry| entry.ipv4().map(|ip| (entry.name, ip.into())));
     places.collect()
 }
 

@@ -9,6 +9,7 @@ use std::net::Ipv4Addr;
 use muster_storage::Mac;
 use nix::libc;
 use socket2::{Domain, SockFilter, Socket, Type};
+use tokio::io::Interest;
 use tokio::io::unix::AsyncFd;
 
 use super::frame::{link_address, own_mac};
@@ -38,7 +39,6 @@ impl ArpSocket {
     pub fn open(index: u32) -> io::Result<Self> {
         // With protocol 0, nothing is received until the filter is in place.
         let socket = Socket::new(Domain::PACKET, Type::DGRAM, None)?;
-        socket.set_nonblocking(true)?;
         socket.attach_filter(&[
             // Load the operation (2 bytes at offset 6). Accept replies, drop the rest.
             SockFilter::new(0x28, 0, 0, 6),
@@ -78,19 +78,11 @@ impl ArpSocket {
     /// Waits for a reply to a probe. Returns the MAC and the address of its sender.
     pub async fn next(&self) -> io::Result<(Mac, Ipv4Addr)> {
         loop {
-            let mut ready = self.socket.readable().await?;
             let mut buffer = [0; LENGTH];
-            let read =
-                |socket: &AsyncFd<Socket>| io::Read::read(&mut socket.get_ref(), &mut buffer);
-            match ready.try_io(read) {
-                Ok(Ok(_octets)) => {
-                    if let Some(holder) = holder(&buffer) {
-                        return Ok(holder);
-                    }
-                }
-                Ok(Err(problem)) if problem.kind() == io::ErrorKind::Interrupted => {}
-                Ok(Err(problem)) => return Err(problem),
-                Err(_would_block) => {}
+            let read = |mut socket: &Socket| io::Read::read(&mut socket, &mut buffer);
+            self.socket.async_io(Interest::READABLE, read).await?;
+            if let Some(holder) = holder(&buffer) {
+                return Ok(holder);
             }
         }
     }

@@ -28,7 +28,6 @@ impl Icmpv6Socket {
     /// Opens the socket on the interface with this index. It needs `CAP_NET_RAW`.
     pub fn open(index: u32, received_type: u8) -> io::Result<Self> {
         let socket = Socket::new(Domain::IPV6, Type::RAW, Some(Protocol::ICMPV6))?;
-        socket.set_nonblocking(true)?;
         socket.attach_filter(&[
             // Check the type and the hop limit. The socket does not get the IPv6 header, so the hop limit is read at
             // offset 7 of the network layer (SKF_NET_OFF).

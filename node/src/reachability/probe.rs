@@ -9,6 +9,8 @@ use nix::net::if_::InterfaceFlags;
 use serde::{Deserialize, Serialize};
 use tokio::net::{TcpStream, UdpSocket};
 
+use crate::ethernet::interface_entries;
+
 /// A read request (RFC 1350 §5) that a node answers without opening, logging or counting anything.
 pub const TFTP_PROBE: &[u8] = b"\0\x01.muster-probe\0octet\0";
 /// The answer, an error packet. It comes from the port that was asked, so a stateful firewall lets it back in.
@@ -50,17 +52,9 @@ async fn ask_tftp(server: SocketAddr) -> io::Result<()> {
 
 /// The addresses of this host whose interface is down or has no carrier. Blocks.
 pub(super) fn addresses_without_carrier() -> BTreeSet<IpAddr> {
-    let interfaces = nix::ifaddrs::getifaddrs().into_iter().flatten();
+    let interfaces = interface_entries().into_iter().flatten();
     interfaces
         .filter(|interface| !interface.flags.contains(InterfaceFlags::IFF_RUNNING))
-        .filter_map(|interface| routable_address(&interface))
+        .filter_map(|interface| interface.routable())
         .collect()
-}
-
-/// The IP address of this entry, if it can be used without naming an interface.
-pub fn routable_address(interface: &nix::ifaddrs::InterfaceAddress) -> Option<IpAddr> {
-    let address = interface.address?;
-    let v4 = address.as_sockaddr_in().map(|v4| IpAddr::V4(v4.ip()));
-    let v6 = address.as_sockaddr_in6().map(|v6| v6.ip());
-    v4.or(v6.filter(|ip| !ip.is_unicast_link_local()).map(IpAddr::V6))
 }

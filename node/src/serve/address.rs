@@ -5,16 +5,14 @@
 //! member waits for it. It takes another one only if the host has clearly been renumbered.
 
 use std::io::ErrorKind;
-use std::net::{IpAddr, Ipv4Addr, UdpSocket};
+use std::net::{IpAddr, UdpSocket};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use nix::ifaddrs::{InterfaceAddress, getifaddrs};
-
 use super::Error;
 use super::files::write_file;
-use crate::ethernet::interface_of;
 use crate::ethernet::ipv6_addresses::{self, StableAddress};
+use crate::ethernet::{InterfaceEntry, interface_entries};
 use crate::notify::notify;
 
 /// The file in the data directory with the name of the NIC that had the address, and then the host's other addresses,
@@ -55,26 +53,17 @@ struct HostAddress {
 }
 
 impl HostAddress {
-    fn of(entry: &InterfaceAddress, stable: &[StableAddress]) -> Self {
-        let v4 = entry
-            .address
-            .and_then(|address| Some(address.as_sockaddr_in()?.ip().into()));
-        let v6 = entry
-            .address
-            .and_then(|address| Some(address.as_sockaddr_in6()?.ip().into()));
-        let mask = entry
-            .netmask
-            .and_then(|mask| Some(mask.as_sockaddr_in()?.ip()));
-        let mask6 = entry
-            .netmask
-            .and_then(|mask| Some(mask.as_sockaddr_in6()?.ip().to_bits()));
+    fn of(entry: &InterfaceEntry, stable: &[StableAddress]) -> Self {
+        let address = entry.address.map(|address| address.addr());
         Self {
-            interface: interface_of(entry).to_owned(),
-            address: v4.or(v6),
-            is_single: mask == Some(Ipv4Addr::BROADCAST) || mask6 == Some(u128::MAX),
+            interface: entry.name.clone(),
+            address,
+            is_single: entry
+                .address
+                .is_some_and(|address| address.prefix_len() == address.max_prefix_len()),
             is_stable6: stable
                 .iter()
-                .any(|known| v6 == Some(IpAddr::V6(known.address))),
+                .any(|known| address == Some(IpAddr::V6(known.address))),
         }
     }
 
@@ -88,7 +77,7 @@ impl HostAddress {
 }
 
 fn host_addresses() -> Result<Vec<HostAddress>, Error> {
-    let entries = getifaddrs().map_err(|error| Error::System {
+    let entries = interface_entries().map_err(|error| Error::System {
         doing: "cannot list the network interfaces".to_owned(),
         source: error.into(),
     })?;

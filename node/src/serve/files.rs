@@ -1,6 +1,5 @@
 //! The data directory, and the files that a node writes there beside its stores.
 
-use std::io;
 use std::path::Path;
 
 use super::{Error, system};
@@ -17,24 +16,9 @@ pub(super) fn make_data_dir(dir: &Path) -> Result<(), Error> {
 
 /// Writes a file so that it is complete or does not exist.
 pub(super) fn write_file(path: &Path, contents: &[u8], mode: u32) -> Result<(), Error> {
-    use std::io::Write as _;
-    use std::os::unix::fs::{OpenOptionsExt as _, PermissionsExt as _};
-    let write = || {
-        let part = path.with_extension("part");
-        match std::fs::remove_file(&part) {
-            Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
-            _ => {}
-        }
-        let mut file = std::fs::OpenOptions::new()
-            .write(true)
-            .create_new(true)
-            .mode(mode)
-            .open(&part)?;
+    use std::os::unix::fs::PermissionsExt as _;
+    muster_common::file::replace(path, contents, mode)
         // The process's mask must not take away what others are to read.
-        file.set_permissions(std::fs::Permissions::from_mode(mode))?;
-        file.write_all(contents)?;
-        file.sync_all()?;
-        std::fs::rename(&part, path)
-    };
-    write().map_err(system(format!("cannot write {}", path.display())))
+        .and_then(|()| std::fs::set_permissions(path, std::fs::Permissions::from_mode(mode)))
+        .map_err(system(format!("cannot write {}", path.display())))
 }

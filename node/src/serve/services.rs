@@ -1,5 +1,6 @@
 //! The services of a node that belongs to a cluster.
 
+use futures::{FutureExt as _, TryFutureExt as _};
 use muster_api::Shared;
 use muster_bmc_service::power;
 use muster_raft::Cluster;
@@ -76,39 +77,37 @@ pub fn start(
     recorder: Recorder,
     stop: &CancellationToken,
 ) -> Services {
-    let failed = |error: &dyn std::error::Error| Error::Service(muster_client::chain(error));
     let cluster = &app.cluster;
     let mut services = JoinSet::new();
 
-    let work = app.clone().work();
-    services.spawn(async move {
-        work.await;
-        Ok(())
-    });
-
-    let power = power::run(cluster.clone(), app.bmc_reader.clone());
-    let token = stop.clone();
-    services.spawn(async move {
-        token.run_until_cancelled(power).await;
-        Ok(())
-    });
     let service_addresses = dhcp.service_addresses().clone();
-    let keeping = service_addresses
-        .clone()
-        .run(cluster.clone(), minority.clone(), stop.clone());
-    services.spawn(async move {
-        keeping.await;
-        Ok(())
-    });
-    let reachability = service_addresses.reachability().clone();
-    let (probing, token) = (
-        reachability.run(cluster.clone(), options.tftp_port),
-        stop.clone(),
+    let (keeper, reachability) = (
+        service_addresses.clone(),
+        service_addresses.reachability().clone(),
     );
-    services.spawn(async move {
-        token.run_until_cancelled(probing).await;
-        Ok(())
-    });
+    let stopping_by_themselves = [
+        app.clone().work().boxed(),
+        keeper
+            .run(cluster.clone(), minority.clone(), stop.clone())
+            .boxed(),
+        ra::serve(cluster.clone(), dhcp.interfaces().clone(), stop.clone()).boxed(),
+        event_log::run(cluster.clone(), stop.clone()).boxed(),
+        reconcile::run(cluster.clone(), stop.clone()).boxed(),
+    ];
+    for service in stopping_by_themselves {
+        services.spawn(service.map(Ok));
+    }
+    let endless = [
+        power::run(cluster.clone(), app.bmc_reader.clone()).boxed(),
+        reachability.run(cluster.clone(), options.tftp_port).boxed(),
+        minority.watch(cluster.clone()).boxed(),
+        upkeep::run(cluster.clone()).boxed(),
+    ];
+    for service in endless {
+        let stopped = stop.clone().run_until_cancelled_owned(service);
+        services.spawn(stopped.map(|_| Ok(())));
+    }
+
     let isos = boot::Isos::default();
     let boot_options = boot::Options {
         isos: isos.clone(),
@@ -117,12 +116,8 @@ pub fn start(
         loader_dir: options.effective_loader_dir(),
         recorder: recorder.clone(),
     };
-    let (own, token) = (cluster.clone(), stop.clone());
-    services.spawn(async move {
-        boot::serve(own, boot_options, token)
-            .await
-            .map_err(|error| failed(&error))
-    });
+    let http = boot::serve(cluster.clone(), boot_options, stop.clone());
+    services.spawn(http.map_err(failed));
 
     let tftp_options = tftp::Options {
         isos,
@@ -133,45 +128,17 @@ pub fn start(
         recorder,
         service_addresses: service_addresses.clone(),
     };
-    let (own, token) = (cluster.clone(), stop.clone());
-    services.spawn(async move {
-        tftp::serve(own, tftp_options, token)
-            .await
-            .map_err(|error| failed(&error))
-    });
-
-    let (own, token) = (cluster.clone(), stop.clone());
-    let interfaces = dhcp.interfaces().clone();
-    services.spawn(async move {
-        ra::serve(own, interfaces, token).await;
-        Ok(())
-    });
-    let token = stop.clone();
-    services.spawn(async move { dhcp.serve(token).await.map_err(|error| failed(&error)) });
-    let (own, token) = (cluster.clone(), stop.clone());
-    services.spawn(async move {
-        event_log::run(own, token).await;
-        Ok(())
-    });
-    let (own, token) = (cluster.clone(), stop.clone());
-    services.spawn(async move {
-        token.run_until_cancelled(minority.watch(own)).await;
-        Ok(())
-    });
-    let (own, token) = (cluster.clone(), stop.clone());
-    services.spawn(async move {
-        token.run_until_cancelled(upkeep::run(own)).await;
-        Ok(())
-    });
-    let (own, token) = (cluster.clone(), stop.clone());
-    services.spawn(async move {
-        reconcile::run(own, token).await;
-        Ok(())
-    });
+    let tftp = tftp::serve(cluster.clone(), tftp_options, stop.clone());
+    services.spawn(tftp.map_err(failed));
+    services.spawn(dhcp.serve(stop.clone()).map_err(failed));
     Services {
         tasks: services,
         addresses: service_addresses,
     }
+}
+
+fn failed(error: impl std::error::Error) -> Error {
+    Error::Service(muster_client::chain(&error))
 }
 
 /// Reads `--dhcp-interfaces`.

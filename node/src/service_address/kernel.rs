@@ -5,7 +5,7 @@ use std::io::{self, Read as _};
 use std::net::IpAddr;
 use std::time::Duration;
 
-use ipnet::{IpNet, Ipv4Net};
+use ipnet::IpNet;
 use muster_storage::Mac;
 use netlink_packet_core::{
     NLM_F_ACK, NLM_F_CREATE, NLM_F_EXCL, NLM_F_REPLACE, NLM_F_REQUEST, NetlinkMessage,
@@ -14,13 +14,11 @@ use netlink_packet_core::{
 use netlink_packet_route::address::{AddressAttribute, AddressFlags, AddressMessage, CacheInfo};
 use netlink_packet_route::rule::{RuleAction, RuleAttribute, RuleMessage, RulePortRange};
 use netlink_packet_route::{AddressFamily, IpProtocol, RouteNetlinkMessage as Request};
-use nix::ifaddrs::{InterfaceAddress, getifaddrs};
 use nix::libc;
 use nix::net::if_::{InterfaceFlags, if_nametoindex};
-use nix::sys::socket::SockaddrStorage;
 use socket2::{Domain, Protocol, Socket, Type};
 
-use crate::ethernet::interface_of;
+use crate::ethernet::{InterfaceEntry, interface_entries};
 
 /// The kernel removes an address that is not renewed for this long.
 pub const LIFETIME_SECS: u32 = 2;
@@ -65,15 +63,12 @@ pub fn look(virtual_ip: IpNet) -> io::Result<Host> {
     let works =
         InterfaceFlags::IFF_UP | InterfaceFlags::IFF_RUNNING | InterfaceFlags::IFF_BROADCAST;
     let mut interface_with_it = None;
-    for entry in getifaddrs()? {
-        let mac = entry
-            .address
-            .and_then(|address| address.as_link_addr()?.addr());
-        host.macs.extend(mac.map(Mac));
+    for entry in interface_entries()? {
+        host.macs.extend(entry.mac);
         let Some((own, network)) = own_and_network(&entry, virtual_ip) else {
             continue;
         };
-        let index = || if_nametoindex(interface_of(&entry)).ok();
+        let index = || if_nametoindex(entry.name.as_str()).ok();
         if own == virtual_ip.addr() {
             host.has_it = true;
             interface_with_it = index();
@@ -91,15 +86,15 @@ pub fn look(virtual_ip: IpNet) -> io::Result<Host> {
 }
 
 /// An address of the host in the family of a virtual IP, and the virtual IP with the prefix that it would have beside it.
-fn own_and_network(entry: &InterfaceAddress, virtual_ip: IpNet) -> Option<(IpAddr, IpNet)> {
-    let v4 = |address: Option<SockaddrStorage>| Some(address?.as_sockaddr_in()?.ip());
-    match virtual_ip {
-        IpNet::V4(virtual_ip) => {
-            let network = Ipv4Net::with_netmask(virtual_ip.addr(), v4(entry.netmask)?).ok()?;
-            Some((v4(entry.address)?.into(), network.into()))
-        }
+fn own_and_network(entry: &InterfaceEntry, virtual_ip: IpNet) -> Option<(IpAddr, IpNet)> {
+    match (entry.address?, virtual_ip) {
+        (IpNet::V4(own), IpNet::V4(_)) => Some((
+            own.addr().into(),
+            IpNet::new(virtual_ip.addr(), own.prefix_len()).ok()?,
+        )),
         // An address from DHCPv6 is a /128, so its own prefix says nothing about the link.
-        IpNet::V6(_) => Some((entry.address?.as_sockaddr_in6()?.ip().into(), virtual_ip)),
+        (IpNet::V6(own), IpNet::V6(_)) => Some((own.addr().into(), virtual_ip)),
+        _ => None,
     }
 }
 

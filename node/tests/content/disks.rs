@@ -1,8 +1,11 @@
-//! The script that chooses the disks to erase, in busybox on a made-up `/sys`.
+//! The script that chooses the disks to erase, in busybox on a made-up `/sys`. Each case also checks what a node predicts from
+//! the agent's report.
 
 use std::fs;
 use std::process::Command;
 
+use muster_storage::model::{DiskChoice, Hardware};
+use muster_storage::schema::CURRENT;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
@@ -28,11 +31,45 @@ const SEVERAL: &str = r"
 /// The names of the chosen disks, or the report of failure.
 fn choose(site: &Site, disks: &str, wanted: &str) -> Result<String, String> {
     let wanted: Option<Value> = serde_yaml_ng::from_str(wanted).unwrap();
+    let dir = TempDir::new().unwrap();
+    let chosen = run_script(site, &dir, disks, wanted.as_ref());
+    let mut names: Option<Vec<&str>> = chosen.as_ref().ok().map(|names| names.split(' ').collect());
+    names.iter_mut().for_each(|names| names.sort_unstable());
+    // The agent has no udev, and so lacks this serial and knows no multipath daemon.
+    let needs_udev = disks == HELD_PATHS || json!(wanted).to_string().contains("TWIN12");
+    match reported_hardware(&dir).choose_disks(wanted.as_ref(), CURRENT) {
+        _ if needs_udev => {}
+        DiskChoice::Erases(predicted) => assert_eq!(
+            Some(predicted.iter().map(|disk| disk.name.as_str()).collect()),
+            names,
+            "{wanted:?} of {disks}"
+        ),
+        DiskChoice::Stops(why) => assert_eq!(names, None, "{wanted:?} of {disks}: {why}"),
+        DiskChoice::Unknown => assert!(json!(wanted).to_string().contains("by-id"), "{wanted:?}"),
+    }
+    chosen
+}
+
+fn reported_hardware(dir: &TempDir) -> Hardware {
+    let root = dir.path().join("root");
+    fs::copy("../target/bin/muster-agent", root.join("agent")).expect("run `make agent` first");
+    let output = Command::new("/usr/sbin/chroot")
+        .arg(root)
+        .args(["/agent", "hardware"])
+        .output();
+    serde_json::from_slice(&output.unwrap().stdout).unwrap()
+}
+
+fn run_script(
+    site: &Site,
+    dir: &TempDir,
+    disks: &str,
+    wanted: Option<&Value>,
+) -> Result<String, String> {
     site.replace(machine(
         &wanted.map_or(json!({}), |it| json!({"install-disk": it})),
     ));
     let functions = ["common/report.sh", "common/disks.sh"].map(|name| site.render(name).unwrap());
-    let dir = TempDir::new().unwrap();
     fs::write(
         dir.path().join("script"),
         format!("set -eu\n{}muster_disks", functions.concat()),
@@ -45,7 +82,7 @@ fn choose(site: &Site, disks: &str, wanted: &str) -> Result<String, String> {
     ]);
     let output = bash
         .arg(folder("common/tests/machine.sh"))
-        .current_dir(&dir)
+        .current_dir(dir)
         .output()
         .unwrap();
     let [printed, console] =
@@ -130,7 +167,8 @@ fn a_disk_is_taken_only_if_there_is_no_doubt() {
 
 /// Only `blkid` knows the members, as in Muster's image installer.
 const INTEL_RAID: &str = "disk sdb 480 serial=A; disk sdc 480 serial=B; intel_raid sdb sdc";
-const DDF_AND_DATA: &str = "disk sdb 480; udev sdb ID_FS_TYPE=ddf_raid_member; disk sdc 960";
+const DDF_AND_DATA: &str = r"disk sdb 480; udev sdb ID_FS_TYPE=ddf_raid_member; disk sdc 960
+    printf '\xde\x11\xde\x11%508s' >$root/dev/sdb";
 const SOFTWARE_RAID: &str = "disk sdb 480; udev sdb ID_FS_TYPE=linux_raid_member";
 
 /// No multipath daemon runs, as in Debian's installer.

@@ -31,6 +31,8 @@ fn another_boot_server_is_named_exactly_if_a_reply_names_it() {
     let of_ipxe = "classes: [{name: a, match: {user_classes: [iPXE]}, options: {'67': 'http://old.example:81/a'}}]";
     let of_uefi = "classes: [{name: a, match: {architectures: [7]}, next_server: 10.77.0.9, boot_file: a.efi}]";
     let of_site = "- {kind: settings, name: cluster, dhcp: {options: {'66': 10.77.0.9}}}";
+    let chained = "classes: [{name: a, match: {user_classes: [iPXE]}, next_server: 10.77.0.9, boot_file: ipxe.efi}]";
+    let exactly_chained = format!("{chained}, exact_boot_data: true");
     for (subnet, machine, others, expected) in [
         ("", "", "", own),
         (
@@ -46,6 +48,8 @@ fn another_boot_server_is_named_exactly_if_a_reply_names_it() {
         ("options: {'67': grubx64.efi}", "", "", own),
         ("options: {'67': ''}", "", "", "nowhere"),
         ("next_server: 10.77.0.1", "", "", own),
+        (chained, "", "", own),
+        (&exactly_chained, "", "", old),
         (of_uefi, "", "", old),
         (of_ipxe, "", "", "old.example"),
         ("", "", reservation, old),

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use futures::future::join_all;
+use muster_storage::listing::some_of;
 use muster_storage::model::{Artifact, Sha256};
 use muster_storage::{NodeId, State, journal_file};
 
@@ -35,13 +36,8 @@ pub struct LastCopies {
 impl LastCopies {
     /// The first names, for a message. None if there are no such files.
     pub fn summary(&self) -> Option<String> {
-        let named = self.files.iter().take(NAMED_MAX);
-        let named = Vec::from_iter(named.map(|file| format!("`{}`", file.name))).join(", ");
-        match self.files.len() {
-            0 => None,
-            count if count <= NAMED_MAX => Some(named),
-            count => Some(format!("{named} and {} more files", count - NAMED_MAX)),
-        }
+        let names = self.files.iter().map(|file| format!("`{}`", file.name));
+        (!self.files.is_empty()).then(|| some_of(names, NAMED_MAX))
     }
 }
 

@@ -8,6 +8,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use muster_storage::listing::some_of;
 use muster_storage::state::LEASE_WITHOUT_QUORUM_SECS;
 use muster_storage::{Command, NodeId, Revision, State};
 use tokio::time::{Instant, sleep};
@@ -144,14 +145,8 @@ impl LeasePromises {
         } else {
             format!("for up to {} s", lease_with_margin(state).as_secs())
         };
-        let named = state
-            .blocked_addresses()
-            .take(NAMED_MAX)
-            .map(|blocked| blocked.address.to_string());
-        let mut addresses = named.collect::<Vec<_>>().join(", ");
-        if let more @ 1.. = state.blocked_addresses().len().saturating_sub(NAMED_MAX) {
-            addresses += &format!(" and {more} more");
-        }
+        let addresses = state.blocked_addresses().map(|blocked| blocked.address);
+        let addresses = some_of(addresses, NAMED_MAX);
         Some(format!(
             "addresses whose reservation has changed are blocked for other clients {until}: {addresses}"
         ))

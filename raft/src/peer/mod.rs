@@ -13,6 +13,7 @@ pub use breakable::Breakable;
 pub use dial::Gate;
 pub use dial::{DialFailure, Target, join_channel};
 pub use link::{Link, Links, PeerClient, SideChannel};
+pub use muster_common::root_cause;
 pub use network::Network;
 pub use refusal::{PeerRefusal, REMOVED};
 
@@ -37,12 +38,3 @@ pub const CONNECT_TIMEOUT: Duration = Duration::from_millis(1000);
 pub const KEEP_ALIVE: Duration = Duration::from_millis(1000);
 /// A connection is closed if the answer to a ping takes longer. It allows for two lost packets at a round trip of 250 ms.
 pub const PING_TIMEOUT: Duration = Duration::from_millis(2000);
-
-/// The innermost reason: tonic's own text is "transport error".
-pub fn root_cause(error: &(dyn std::error::Error + 'static)) -> String {
-    let mut cause = error;
-    while let Some(deeper) = cause.source() {
-        cause = deeper;
-    }
-    cause.to_string()
-}

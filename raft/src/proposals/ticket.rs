@@ -1,7 +1,5 @@
 //! A proposal that waits, and what becomes of it.
 
-use std::io;
-
 use bytes::Bytes;
 use muster_storage::{Command, Entry, Outcome, Proposal, Timestamp, schema};
 use tokio::sync::oneshot;
@@ -86,21 +84,8 @@ pub fn are_leases(tickets: &[Ticket]) -> bool {
 
 /// Octets of a proposal, encoded.
 pub fn octets(proposal: &Proposal) -> Result<usize, Error> {
-    struct Counter(usize);
-    impl io::Write for Counter {
-        fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-            self.0 = self.0.saturating_add(bytes.len());
-            Ok(bytes.len())
-        }
-        fn flush(&mut self) -> io::Result<()> {
-            Ok(())
-        }
-    }
-    let mut counter = Counter(0);
-    match rmp_serde::encode::write_named(&mut counter, proposal) {
-        Ok(()) => Ok(counter.0),
-        Err(error) => Err(Error::Refused(format!("cannot encode the write: {error}"))),
-    }
+    muster_storage::schema::encoded_size(proposal)
+        .map_err(|error| Error::Refused(format!("cannot encode the write: {error}")))
 }
 
 /// Tells each ticket its result. A ticket without one is told that its outcome is not known.

@@ -3,14 +3,15 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
+pub use muster_common::tls::crypto;
+use muster_common::tls::{ServerChain, Trust, Verifier, algorithms};
 use rustls::client::{Resumption, verify_server_cert_signed_by_trust_anchor};
 use rustls::crypto::CryptoProvider;
-use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
+use rustls::pki_types::{CertificateDer, UnixTime};
 use rustls::server::{ParsedCertificate, ResolvesServerCert, WebPkiClientVerifier};
 use rustls::time_provider::TimeProvider;
 use rustls::version::TLS13;
-use rustls::{ClientConfig, DigitallySignedStruct, RootCertStore, ServerConfig, SignatureScheme};
+use rustls::{ClientConfig, RootCertStore, ServerConfig};
 use sha2::{Digest, Sha256};
 use tokio_util::sync::CancellationToken;
 
@@ -20,12 +21,6 @@ use crate::Error;
 
 pub fn bad(error: impl std::fmt::Display) -> Error {
     Error::Corrupt(format!("certificate: {error}"))
-}
-
-/// The algorithms of all TLS here: those of ring.
-#[allow(deprecated)] // Upstream prefers algorithms that withstand quantum computers, which need another C library.
-pub fn crypto() -> CryptoProvider {
-    rustls::crypto::ring::default_provider()
 }
 
 fn provider() -> Arc<CryptoProvider> {
@@ -113,10 +108,7 @@ pub fn api_server(shown: impl ResolvesServerCert + 'static) -> Result<ServerConf
 
 /// The joiner's first call: trusts any node under the authority whose hash the token has.
 pub fn join_client(pin: [u8; 32]) -> Result<ClientConfig, Error> {
-    let verifier = PinVerifier {
-        pin,
-        provider: provider(),
-    };
+    let verifier = Verifier(PinVerifier(pin));
     let mut config = ClientConfig::builder_with_details(provider(), Arc::new(NoClock))
         .with_protocol_versions(&[&TLS13])
         .map_err(bad)?
@@ -129,74 +121,21 @@ pub fn join_client(pin: [u8; 32]) -> Result<ClientConfig, Error> {
 
 /// Takes the authority from the presented chain, if it is the pinned one, and verifies under it.
 #[derive(Debug)]
-struct PinVerifier {
-    pin: [u8; 32],
-    provider: Arc<CryptoProvider>,
-}
+struct PinVerifier([u8; 32]);
 
-impl ServerCertVerifier for PinVerifier {
-    fn verify_server_cert(
-        &self,
-        end_entity: &CertificateDer<'_>,
-        intermediates: &[CertificateDer<'_>],
-        server_name: &ServerName<'_>,
-        _ocsp_response: &[u8],
-        now: UnixTime,
-    ) -> Result<ServerCertVerified, rustls::Error> {
-        let authority = intermediates
-            .iter()
-            .find(|certificate| Sha256::digest(certificate)[..] == self.pin)
-            .ok_or_else(|| {
-                rustls::Error::General(
-                    "the node that answered does not belong to the cluster of the join token"
-                        .into(),
-                )
-            })?;
+impl Trust for PinVerifier {
+    fn check(&self, chain: ServerChain<'_>) -> Result<(), rustls::Error> {
+        let ServerChain { issuers, now, .. } = chain;
+        let is_pinned = |issuer: &&CertificateDer<'_>| Sha256::digest(issuer)[..] == self.0;
+        let authority = issuers.iter().find(is_pinned).ok_or_else(|| {
+            rustls::Error::General(
+                "the node that answered does not belong to the cluster of the join token".into(),
+            )
+        })?;
         let mut roots = RootCertStore::empty();
         roots.add(authority.clone().into_owned())?;
-        let parsed = ParsedCertificate::try_from(end_entity)?;
-        verify_server_cert_signed_by_trust_anchor(
-            &parsed,
-            &roots,
-            intermediates,
-            now,
-            self.provider.signature_verification_algorithms.all,
-        )?;
-        rustls::client::verify_server_name(&parsed, server_name)?;
-        Ok(ServerCertVerified::assertion())
-    }
-
-    fn verify_tls12_signature(
-        &self,
-        message: &[u8],
-        cert: &CertificateDer<'_>,
-        dss: &DigitallySignedStruct,
-    ) -> Result<HandshakeSignatureValid, rustls::Error> {
-        rustls::crypto::verify_tls12_signature(
-            message,
-            cert,
-            dss,
-            &self.provider.signature_verification_algorithms,
-        )
-    }
-
-    fn verify_tls13_signature(
-        &self,
-        message: &[u8],
-        cert: &CertificateDer<'_>,
-        dss: &DigitallySignedStruct,
-    ) -> Result<HandshakeSignatureValid, rustls::Error> {
-        rustls::crypto::verify_tls13_signature(
-            message,
-            cert,
-            dss,
-            &self.provider.signature_verification_algorithms,
-        )
-    }
-
-    fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
-        self.provider
-            .signature_verification_algorithms
-            .supported_schemes()
+        let parsed = ParsedCertificate::try_from(chain.own)?;
+        verify_server_cert_signed_by_trust_anchor(&parsed, &roots, issuers, now, algorithms().all)?;
+        rustls::client::verify_server_name(&parsed, chain.name)
     }
 }

@@ -103,6 +103,8 @@ features! {
     SuspendedInstalls = 7,
     /// Stored texts have their present wording.
     PlainWording = 7,
+    /// The choice of disks refuses firmware RAID members, and two paths to one disk.
+    UnusableDisks = 8,
 }
 
 impl State {

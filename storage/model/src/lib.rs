@@ -13,11 +13,13 @@ mod expression;
 mod iso_paths;
 pub mod journal;
 mod kinds;
+pub mod listing;
 mod records;
 mod rules;
 pub mod schema;
 pub mod state;
 mod values;
+pub mod wildcard;
 
 pub use command::{
     Actor, Command, Effect, Entry, Outcome, Proposal, Rejection, Remember, RequestId,

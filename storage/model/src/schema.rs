@@ -1,29 +1,13 @@
-//! The stored form of log entries and rows, and the history of schemas.
+//! The stored form of log entries and rows.
 //!
 //! Every entry and row begins with the number of the smallest schema that can express it (two bytes, big endian). Then
 //! follows MessagePack with named fields. A new field that may be absent needs nothing more. If a struct changes in any
 //! other way, its old form is kept here in a module `v1`, `v2` …, with a conversion to the new one. `tests/golden` has
 //! samples of each released schema. A released schema and its samples never change.
 //!
-//! What each schema added:
-//!
-//! 1. The first schema.
-//! 2. Machines have labels. A boot is watched from the first offer to its firmware, and late reports about an older
-//!    boot do not end this. A client's release is refused when it comes late.
-//! 3. The cluster remembers which fields each set applied to an object. A machine cannot be deleted while an address is
-//!    reserved for it. Steps of boots are events.
-//! 4. Roles, named tokens, providers, certificates, webhooks and the journal.
-//! 5. Power, discovery, jobs, setting the time back, imported leases, zones, and DHCP options of reservations and the site.
-//! 6. Pools and claims. Conditions, delegates, clean-up and files in jobs, and corrected rules for their groups. What a
-//!    right has started ends with it. Agents are bound to their hosts. Budgets of memory, the journal's stream of
-//!    machines, PTR records, and further MACs, groups and classes of reservations.
-//! 7. Purposes and the protection of machines in use, claims with an identity, and ranges in the selectors of workflows.
-//!    Claims stay apart from the site, and a machine whose install has failed is set aside.
-//!    Claims can expire and be transferred.
-//!    Shutdowns, BIOS settings, firmware updates and virtual media.
-//!    IPv6 subnets, and the IPv6 addresses of nodes and machines.
-//!    Headers of webhooks.
-//! 8. Reservations without a quorum, and the addresses that they block.
+//! `schema/names/` lists the stored names that each schema added, and [`Feature`](crate::Feature) its changed rules.
+
+use std::io::{self, Write};
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -108,5 +92,24 @@ pub(crate) fn decode<T: DeserializeOwned>(what: &'static str, bytes: &[u8]) -> R
             problem: problem.to_string(),
         }),
         found => Err(Corrupt::Newer { what, found }),
+    }
+}
+
+/// The bytes of a value in MessagePack.
+pub fn encoded_size(value: &impl Serialize) -> Result<usize, rmp_serde::encode::Error> {
+    let mut counted = Counted(0);
+    rmp_serde::encode::write_named(&mut counted, value).map(|()| counted.0)
+}
+
+struct Counted(usize);
+
+impl Write for Counted {
+    fn write(&mut self, octets: &[u8]) -> io::Result<usize> {
+        self.0 = self.0.saturating_add(octets.len());
+        Ok(octets.len())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
     }
 }

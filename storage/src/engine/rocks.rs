@@ -18,6 +18,7 @@ use rocksdb::{
 };
 
 use super::{Log, Pair, Rows};
+use crate::blobs::sync_dir;
 use muster_model::state::RowWrite;
 
 /// The key of a log entry is this byte and the index, big endian.
@@ -122,11 +123,6 @@ fn options() -> Options {
     tables.set_format_version(TABLE_FORMAT);
     options.set_block_based_table_factory(&tables);
     options
-}
-
-/// Makes new and renamed files in `dir` durable.
-fn sync_dir(dir: &Path) -> io::Result<()> {
-    File::open(dir)?.sync_all()
 }
 
 /// A database that can be closed while other code still has a handle to it. If it is closed or

@@ -39,16 +39,12 @@ type ReadingTurn = tokio::sync::Mutex<Option<(Bmc, BmcProblem)>>;
 
 /// The target for the stored BMC of a machine.
 pub fn target(cluster: &Cluster, machine: &Machine) -> Result<Target, BmcProblem> {
-    let problem = |detail| BmcProblem {
-        cause: BmcCause::Answer,
-        detail,
-    };
     let bmc = machine
         .bmc
         .as_ref()
-        .ok_or_else(|| problem("the machine has no BMC".to_owned()))?;
+        .ok_or_else(|| failed("the machine has no BMC".to_owned()))?;
     let password =
-        open_secret(cluster, &Object::Machine(machine.clone())).map_err(|it| problem(it.detail))?;
+        open_secret(cluster, &Object::Machine(machine.clone())).map_err(|it| failed(it.detail))?;
     let mut target = target_with(cluster, bmc, password)?;
     target.recall(&cluster.read(|state| state.power_or_blank(machine.uuid)));
     Ok(target)
@@ -199,5 +195,13 @@ async fn propose(cluster: &Cluster, command: PowerCommand) {
             Ok(outcome) => cluster.applied(outcome.revision).await,
             Err(error) => tracing::debug!(%error, "cannot store what BMCs said"),
         }
+    }
+}
+
+/// A problem that has no cause of its own.
+pub(crate) fn failed(detail: impl Into<String>) -> BmcProblem {
+    BmcProblem {
+        cause: BmcCause::Answer,
+        detail: detail.into(),
     }
 }

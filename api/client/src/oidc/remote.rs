@@ -36,11 +36,7 @@ impl Remote {
         } else {
             outbound::load_tls(ca_pem).await
         };
-        let builder = Client::builder()
-            .tls_backend_preconfigured(tls?)
-            .user_agent(concat!("muster/", env!("CARGO_PKG_VERSION")))
-            .redirect(reqwest::redirect::Policy::none())
-            .timeout(wait);
+        let builder = outbound::http_without_redirects(tls?).timeout(wait);
         let builder = if on_loopback {
             builder.no_proxy()
         } else {

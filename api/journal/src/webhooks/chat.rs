@@ -1,6 +1,7 @@
 //! An event as one line for a chat: `TYPE SUBJECT by ACTOR: CAUSE`. The line is made of the data that the owner of the
 //! webhook may read. Any part of it can be a user's text, so none of it may become markup.
 
+use muster_storage::listing::some_of;
 use serde_json::{Value, json};
 
 use super::target::Event;
@@ -77,11 +78,7 @@ fn actor(kind: &str, data: &Value) -> String {
 fn changed_fields(data: &Value) -> String {
     let changes = data["changes"].as_array().map_or(&[][..], Vec::as_slice);
     let fields = changes.iter().map(|change| text(&change["field"]));
-    let named = Vec::from_iter(fields.take(FIELDS_MAX)).join(", ");
-    match changes.len().saturating_sub(FIELDS_MAX) {
-        0 => named,
-        more => format!("{named} and {more} more"),
-    }
+    some_of(fields, FIELDS_MAX)
 }
 
 fn cause(kind: &str, action: &str, data: &Value) -> String {

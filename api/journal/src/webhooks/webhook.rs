@@ -8,7 +8,7 @@ use muster_client::outbound;
 use muster_raft::Cluster;
 use muster_site::prepare;
 use muster_storage::model::{Object, Webhook, WebhookFormat};
-use reqwest::{Client, Response, StatusCode, Url, header, redirect};
+use reqwest::{Client, Response, StatusCode, Url, header};
 use ring::hmac;
 use serde_json::json;
 
@@ -144,14 +144,11 @@ impl Link {
             _ => outbound::unused_tls()?,
         };
         // A redirect or a proxy would lead around the guard.
-        let client = Client::builder()
+        let client = outbound::http_without_redirects(tls)
             .dns_resolver(Guarded)
-            .redirect(redirect::Policy::none())
             .no_proxy()
-            .tls_backend_preconfigured(tls)
             .connect_timeout(ANSWER_WAIT)
             .timeout(ANSWER_WAIT)
-            .user_agent(concat!("muster/", env!("CARGO_PKG_VERSION")))
             .default_headers(own_headers);
         Ok(Self {
             client: client.build().map_err(failure)?,

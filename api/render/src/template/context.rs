@@ -9,6 +9,7 @@ use muster_raft::{Keyring, Purpose};
 use muster_storage::State;
 use muster_storage::model::{Bootenv, HIDDEN, Machine, Medium, Sealed, Sha256};
 use muster_storage::state::{Kept, ParamValue};
+use muster_types::values::replace_leaves;
 use serde_json::{Map, Value, json};
 
 use super::artifacts::Artifacts;
@@ -74,16 +75,9 @@ impl Secret {
 }
 
 /// A secret with its form, but without its values.
-pub(super) fn masked(secret: Value) -> Value {
-    match secret {
-        Value::Array(items) => items.into_iter().map(masked).collect(),
-        Value::Object(fields) => fields
-            .into_iter()
-            .map(|(name, value)| (name, masked(value)))
-            .collect(),
-        Value::String(text) if text.is_empty() => text.into(),
-        _ => HIDDEN.into(),
-    }
+pub(super) fn masked(mut secret: Value) -> Value {
+    replace_leaves(&mut secret, &|leaf| (leaf != "").then(|| HIDDEN.to_owned()));
+    secret
 }
 
 /// What everybody may see of params, and the rest.
@@ -278,17 +272,11 @@ impl RenderContext<'_> {
 }
 
 /// What a machine says of itself, without the characters that mean something to a shell, a boot loader or a kernel.
-pub(super) fn harmless(said: Value) -> Value {
+pub(super) fn harmless(mut said: Value) -> Value {
     let is_plain = |c: char| c.is_ascii_alphanumeric() || " .,:/@+_-".contains(c);
-    match said {
-        Value::String(text) => text.replace(|c| !is_plain(c), "_").into(),
-        Value::Array(items) => items.into_iter().map(harmless).collect(),
-        Value::Object(fields) => fields
-            .into_iter()
-            .map(|(name, it)| (name, harmless(it)))
-            .collect(),
-        other => other,
-    }
+    let plain = |leaf: &Value| Some(leaf.as_str()?.replace(|c| !is_plain(c), "_"));
+    replace_leaves(&mut said, &plain);
+    said
 }
 
 /// Fields without a value are absent, not null, so that a template that needs one fails where it is missing.

@@ -89,7 +89,7 @@ impl StepScript<'_> {
         seen.secrets.retain(|it| texts.have(&it.name));
         let mut secrets = Vec::new();
         for secret in seen.secrets.iter().filter_map(|it| it.open(keyring)) {
-            add_texts(secret, &mut secrets);
+            secrets.extend(muster_types::values::texts(&secret));
         }
 
         // This grows with the job, and is made for each of its machines.
@@ -438,15 +438,5 @@ fn open(output: &Output, keyring: &Keyring, secrets: &mut Vec<String>) -> Option
             secrets.push(text.clone());
             Some(text)
         }
-    }
-}
-
-fn add_texts(secret: Value, texts: &mut Vec<String>) {
-    match secret {
-        Value::String(text) => texts.push(text),
-        Value::Number(number) => texts.push(number.to_string()),
-        Value::Array(items) => items.into_iter().for_each(|it| add_texts(it, texts)),
-        Value::Object(fields) => fields.into_values().for_each(|it| add_texts(it, texts)),
-        Value::Null | Value::Bool(_) => {}
     }
 }

@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 
 use muster_input::options;
+use muster_input::options::boot::{BOOT_FILE, BootSettings, SERVER_NAME, deciding, option};
 use muster_storage::State;
 use muster_storage::access::Rights;
 use muster_storage::command::{DhcpClient, Traits};
@@ -17,9 +18,6 @@ use muster_storage::state::{Classified, Layer, LayerSource};
 use muster_types::dhcp::{DhcpNote, DhcpNoteCode};
 
 use crate::visible;
-
-const SERVER_NAME: u8 = 66;
-const BOOT_FILE: u8 = 67;
 
 /// The most pairs of a NIC and a subnet that are tried for one machine.
 const LINKS_MAX: usize = 64;
@@ -94,96 +92,67 @@ impl Method {
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 struct Setting {
     value: String,
-    field: &'static str,
+    field: String,
     owner: String,
     is_of_machine: bool,
 }
 
-impl Setting {
-    /// From the first layer that has it.
-    fn find(
-        layers: &[Layer<'_>],
-        subnet: &Subnet,
-        field: &'static str,
-        value: impl Fn(&Layer<'_>) -> Option<String>,
-    ) -> Option<Self> {
-        let (source, value) = layers
-            .iter()
-            .find_map(|layer| Some((layer.source, value(layer)?)))?;
+/// What is set for one client, and the layers that it comes from.
+struct BootData<'a> {
+    site: BootSettings,
+    layers: Vec<Layer<'a>>,
+    subnet: &'a Subnet,
+}
+
+impl BootData<'_> {
+    /// The setting that keeps the client away. Its value is the other server, or is empty if there is no file.
+    fn cause(&self, state: &State) -> Option<Setting> {
+        let of_file = match self.site.file.as_deref() {
+            Some("") => Some(""),
+            Some(url) if url.contains("://") => url.split('/').nth(2)?.split(':').next(),
+            _ => None,
+        };
+        let (value, (field, source)) = match of_file {
+            Some(host) => (
+                host.to_owned(),
+                self.origin("boot_file", BOOT_FILE, |layer| layer.boot_file.is_some())?,
+            ),
+            None => (
+                self.site.server()?.to_string(),
+                self.origin("next_server", SERVER_NAME, |layer| {
+                    layer.next_server.is_some()
+                })?,
+            ),
+        };
         let owner = match source {
             LayerSource::Machine(machine) => format!("machine `{}`", machine.name),
             LayerSource::Reservation(reservation) => format!("reservation {}", reservation.address),
             LayerSource::Class(class) => format!("class `{}`", class.name),
-            LayerSource::Subnet => format!("subnet `{}`", subnet.name),
+            LayerSource::Subnet => format!("subnet `{}`", self.subnet.name),
             LayerSource::Site => "the settings".to_owned(),
         };
-        Some(Self {
+        let is_cause = self.site.file.as_deref() == Some("") || is_other_server(state, &value);
+        is_cause.then_some(Setting {
             value,
             field,
             owner,
             is_of_machine: matches!(source, LayerSource::Machine(_)),
         })
     }
-}
 
-/// The text of an option. Templates are not rendered.
-fn option(layer: &Layer<'_>, code: u8) -> Option<String> {
-    let mut all = layer.options.iter().rev();
-    let (_, value) = all.find(|(key, _)| options::code_of(key) == Ok(code))?;
-    String::from_utf8(options::encode(code, value).ok()?).ok()
-}
-
-/// The boot file and the boot server that are set for one client.
-struct BootData {
-    file: Option<Setting>,
-    server: Option<Setting>,
-}
-
-impl BootData {
-    /// None if the client gets no answer at all.
-    fn of(state: &State, client: &Classified<'_>, subnet: &Subnet) -> Option<Self> {
-        if state.ignores(client, subnet) {
-            return None;
+    /// Where this field is set, or else this option.
+    fn origin(
+        &self,
+        field: &str,
+        code: u8,
+        has_field: fn(&&Layer<'_>) -> bool,
+    ) -> Option<(String, LayerSource<'_>)> {
+        let mut layers = deciding(&self.layers).iter();
+        if let Some(layer) = layers.clone().find(has_field) {
+            return Some((format!("`{field}`"), layer.source));
         }
-        let mut layers = state.layers_of(client, subnet);
-        let first = layers.first().map(|layer| layer.source);
-        if matches!(first, Some(LayerSource::Machine(machine)) if machine.boots_from_muster()) {
-            layers.truncate(1);
-        }
-        let field = |name, value: fn(&Layer<'_>) -> Option<String>| {
-            Setting::find(&layers, subnet, name, value)
-        };
-        let file = field("`boot_file`", |layer| layer.boot_file.map(str::to_owned))
-            .or_else(|| field("option 67", |layer| option(layer, BOOT_FILE)));
-        // Firmware does not look up a name in option 66.
-        let named = field("option 66", |layer| option(layer, SERVER_NAME))
-            .filter(|name| name.value.parse::<Ipv4Addr>().is_ok());
-        let server = field("`next_server`", |layer| {
-            Some(layer.next_server?.to_string())
-        });
-        Some(Self {
-            file,
-            server: server.or(named),
-        })
-    }
-
-    /// Whether the file is left to Muster, or is a build of iPXE.
-    fn starts_ipxe(&self) -> bool {
-        let file = self.file.as_ref();
-        file.is_none_or(|file| Loader::is_ipxe(&file.value))
-    }
-
-    /// The setting that keeps the client away. Its value is the other server, or is empty if there is no file.
-    fn cause(&self, state: &State) -> Option<Setting> {
-        let cause = match &self.file {
-            Some(file) if file.value.is_empty() => return Some(file.clone()),
-            Some(file) if file.value.contains("://") => Setting {
-                value: file.value.split('/').nth(2)?.split(':').next()?.to_owned(),
-                ..file.clone()
-            },
-            _ => self.server.clone()?,
-        };
-        is_other_server(state, &cause.value).then_some(cause)
+        let layer = layers.find(|layer| option([*layer], code).is_some())?;
+        Some((format!("option {code}"), layer.source))
     }
 }
 
@@ -219,7 +188,8 @@ struct Trial<'a> {
 }
 
 impl Trial<'_> {
-    fn boot_data(&self, traits: Traits) -> Option<BootData> {
+    /// None if the client gets no answer at all. Templates are not rendered.
+    fn boot_data(&self, traits: Traits) -> Option<BootData<'_>> {
         let (mac, subnet) = self.link;
         let client = DhcpClient {
             mac: Some(mac),
@@ -233,19 +203,27 @@ impl Trial<'_> {
             traits,
         };
         let client = Classified::with_bootenv(&client, self.bootenv);
-        BootData::of(self.state, &client, subnet)
+        let layers = self.state.layers_of(&client, subnet);
+        let site = BootSettings::of(subnet, &layers, |_, value| Some(value.to_owned()));
+        (!self.state.ignores(&client, subnet)).then_some(BootData {
+            site,
+            layers,
+            subnet,
+        })
     }
 
     /// What keeps the firmware away, or the iPXE that it loads. For the firmware, also the file that the site has set.
     fn cause(&self, method: Method, arch: Arch) -> Option<(Setting, Option<String>)> {
         let firmware = self.boot_data(method.firmware(arch))?;
         // Muster's own file for HTTP Boot is a URL, and so is its script for iPXE.
-        let has_own_url = method == Method::HttpBoot && firmware.file.is_none();
+        let has_own_url = method == Method::HttpBoot && firmware.site.file.is_none();
         if let Some(cause) = firmware.cause(self.state).filter(|_| !has_own_url) {
-            return Some((cause, firmware.file.map(|file| file.value)));
+            return Some((cause, firmware.site.file));
         }
-        let ipxe = self.boot_data(method.ipxe(arch))?;
-        let is_redirected = firmware.starts_ipxe() && !ipxe.starts_ipxe();
+        let mut ipxe = self.boot_data(method.ipxe(arch))?;
+        ipxe.site = ipxe.site.for_ipxe();
+        let starts_ipxe = firmware.site.file.as_deref().is_none_or(Loader::is_ipxe);
+        let is_redirected = starts_ipxe && ipxe.site.file.is_some();
         Some((ipxe.cause(self.state).filter(|_| is_redirected)?, None))
     }
 }

@@ -2,6 +2,7 @@
 
 use std::net::Ipv4Addr;
 
+use muster_input::options::boot::{BOOT_FILE, SERVER_NAME};
 use muster_input::options::{self, Written};
 use muster_storage::model::{Class, LeaseState, Object, Subnet, SubnetMode};
 use muster_storage::state::addresses_in;
@@ -11,8 +12,6 @@ use muster_storage::{Feature, State};
 const ROUTER: u8 = 3;
 
 const VENDOR_OPTIONS: u8 = 43;
-const SERVER_NAME: u8 = 66;
-const BOOT_FILE: u8 = 67;
 
 /// Warnings about `object`, which is stored or about to be.
 pub(super) fn warnings(state: &State, object: &Object) -> Vec<String> {
@@ -43,8 +42,12 @@ pub(super) fn warnings(state: &State, object: &Object) -> Vec<String> {
                 machine.name
             ));
         }
+        Object::Settings(settings) => {
+            warnings.extend(settings.dhcp.classes.iter().flat_map(literal_stars))
+        }
         Object::Subnet(subnet) => {
             warnings.extend(said_twice(subnet));
+            warnings.extend(subnet.classes.iter().flat_map(literal_stars));
             if subnet.mode == SubnetMode::Proxy {
                 warnings.extend(unsent_by_proxy(object));
             }
@@ -62,6 +65,18 @@ pub(super) fn warnings(state: &State, object: &Object) -> Vec<String> {
         _ => {}
     }
     warnings
+}
+
+/// Unlike in a search, a `*` in a class is a wildcard only at the end. Changing that would change whom stored classes match.
+fn literal_stars(class: &Class) -> impl Iterator<Item = String> {
+    let (name, condition) = (&class.name, &class.condition);
+    let patterns = condition
+        .vendor_classes
+        .iter()
+        .chain(&condition.user_classes);
+    let literal =
+        patterns.filter(|pattern| pattern.strip_suffix('*').unwrap_or(pattern).contains('*'));
+    literal.map(move |pattern| format!("class `{name}`: `*` is a wildcard only at the end, so `{pattern}` needs a real `*` in what the client sends; write the beginning in full, or match `architectures`"))
 }
 
 /// Warnings about addresses in `object` that something else uses.

@@ -11,6 +11,7 @@ use std::net::Ipv4Addr;
 use muster_raft::Cluster;
 use muster_storage::State;
 use muster_storage::access::{Rights, Target, Verb};
+use muster_storage::listing::shortened;
 use muster_storage::model::{Listed, Machine, Object, ObjectKind, Profile};
 use muster_types::writes::CAN_HURT;
 use uuid::Uuid;
@@ -108,10 +109,7 @@ pub async fn hurts(rights: &Rights, cluster: &Cluster, proposed: &Proposed<'_>) 
 
 /// The texts for an answer: the first ones, and how many more there are.
 pub fn told_of_hurts(hurts: &[Warning]) -> Vec<String> {
-    let texts = hurts.iter().take(TOLD_MAX).map(ToString::to_string);
-    let more = hurts.len().saturating_sub(TOLD_MAX);
-    let more = (more > 0).then(|| format!("and {more} more like these"));
-    texts.chain(more).collect()
+    shortened(hurts, TOLD_MAX, " like these")
 }
 
 /// The site before and after a change, and who asks.

@@ -5,7 +5,7 @@ use axum::extract::State;
 use axum::http::{StatusCode, header};
 use muster_storage::access::{Scope, Target, Verb};
 use muster_storage::model::{ObjectKind, Session, Token};
-use muster_storage::{Command, State as Remembered};
+use muster_storage::{Command, Feature, State as Remembered};
 use muster_types::access::{
     self as api, NewToken, SessionKind, TOKEN_TTL_SECS_MAX, TokenInfo, TokenQuery,
 };
@@ -63,7 +63,7 @@ async fn create(
         roles,
         ..Token::default()
     };
-    if app.cluster.read(Remembered::has_roles) {
+    if app.cluster.supports(Feature::Roles) {
         app.cluster
             .read(|state| check_count(state, &caller.access, &token))?;
         join_session(&app, &caller.access, &mut token);
@@ -168,7 +168,7 @@ async fn revoke(
     AuthenticatedCaller(caller): AuthenticatedCaller,
     Key(id): Key,
 ) -> Result<StatusCode, Problem> {
-    if !app.cluster.read(Remembered::has_roles) {
+    if !app.cluster.supports(Feature::Roles) {
         return Err(not_finalized("tokens cannot be revoked one by one"));
     }
     let found = app.cluster.read(|state| {

@@ -9,7 +9,7 @@ use muster_render::template::trial::{Case, Overlay, varied};
 use muster_site::prepare;
 use muster_storage::access::Rights;
 use muster_storage::command::PutMode;
-use muster_storage::model::{Content, Machine, Object};
+use muster_storage::model::{Machine, Object};
 use muster_storage::{Command, Feature, State};
 use muster_types::apply::{self as api, ChangedText, ContentOrder, ContentResult};
 use muster_types::{Problem, ProblemReason};

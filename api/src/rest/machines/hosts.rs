@@ -10,7 +10,7 @@ use muster_types::fields::{ADDRESSES6, CLAIM};
 use muster_types::limits::{PAGE_DEFAULT, PAGE_MAX};
 use muster_types::machines::{HostsQuery, InventoryHost, LIST_HOSTS, PoolState};
 use muster_types::resource::Resource;
-use muster_types::values::{Fields, Page, json_len};
+use muster_types::values::{Page, json_len};
 use serde_json::{Map, Value};
 
 use crate::Shared;
@@ -68,7 +68,7 @@ async fn list(
         let claim = shown.remove(CLAIM).unwrap_or_default();
         let host = InventoryHost {
             params: Map::from_iter(params).into(),
-            ..Fields::from(shown).read().ok()?
+            ..serde_json::from_value(shown.into()).ok()?
         };
         Some(with_claim(host, &claim))
     };

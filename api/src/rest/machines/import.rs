@@ -15,6 +15,7 @@ use muster_site::prepare;
 use muster_storage::Command;
 use muster_storage::access::Rights;
 use muster_storage::command::PutMode;
+use muster_storage::listing::shortened;
 use muster_storage::model::{Object, ObjectKind};
 use muster_types::discovery::{
     self as api, Import, Imported, ImportedColumn, ImportedRow, RowResult,
@@ -156,9 +157,7 @@ async fn read(request: &Import) -> Result<Sheet, Problem> {
 fn refusal(mut faults: Vec<Fault>) -> Problem {
     faults.sort_by_key(|it| it.row);
     faults.dedup();
-    let mut lines = Vec::from_iter(faults.iter().take(TOLD_MAX).map(Fault::to_string));
-    lines
-        .extend((faults.len() > TOLD_MAX).then(|| format!("and {} more", faults.len() - TOLD_MAX)));
+    let lines = shortened(faults, TOLD_MAX, "");
     Problem::new(
         Code::Invalid,
         format!("nothing was imported:\n  {}", lines.join("\n  ")),

@@ -13,7 +13,7 @@ use muster_storage::access::{Rights, Target};
 use muster_storage::command::PowerCommand;
 use muster_storage::model::{BmcChange, ObjectKind, PowerAction};
 use muster_storage::state::Risk;
-use muster_storage::{Command, State};
+use muster_storage::{Command, State, listing};
 use muster_types::{Code, Problem, fields};
 use parking_lot::Mutex;
 use serde_json::{Map, Value};
@@ -178,12 +178,8 @@ fn refusal(reasons: Vec<String>, protected: &[&Risk]) -> Problem {
     Problem::new(Code::Protected, detail).with("machines", names)
 }
 
-fn shortened(mut texts: Vec<String>) -> Vec<String> {
-    if texts.len() > TOLD_MAX {
-        let more = texts.split_off(TOLD_MAX).len();
-        texts.push(format!("and {more} more machines that are in use"));
-    }
-    texts
+fn shortened(texts: Vec<String>) -> Vec<String> {
+    listing::shortened(texts, TOLD_MAX, " machines that are in use")
 }
 
 /// Adds the warnings that no handler has taken to `warnings` in the answer.

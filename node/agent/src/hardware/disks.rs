@@ -1,12 +1,20 @@
 //! Finds the disks that an installer would find (`common/disk-facts.sh`), and whether they have data.
 
 use std::fs::{self, File};
+use std::io::{Read as _, Seek as _, SeekFrom};
 use std::os::unix::fs::FileExt as _;
 use std::path::Path;
 
 use muster_model::Disk;
 
 use super::{entries, first, name, text};
+
+/// Where blkid finds Intel's RAID, with both sector sizes, and DDF: so many bytes before the end of a disk.
+const RAID_SIGNATURES: [(i64, &[u8]); 3] = [
+    (1024, b"Intel Raid ISM Cfg Sig. "),
+    (8192, b"Intel Raid ISM Cfg Sig. "),
+    (512, &[0xde, 0x11, 0xde, 0x11]),
+];
 
 /// Partition tables, RAID and file systems have their marks within this many bytes of either end.
 const ENDS: u64 = 4 << 20;
@@ -65,6 +73,7 @@ pub fn read(root: &Path, known: &[Disk]) -> Vec<Disk> {
                 || fs::canonicalize(path).is_ok_and(|it| it.to_string_lossy().contains("/usb")),
             remote: is_remote(path),
             blank: false,
+            firmware_raid: false,
             name,
         };
         let same = known
@@ -72,12 +81,15 @@ pub fn read(root: &Path, known: &[Disk]) -> Vec<Disk> {
             .find(|it| {
                 Disk {
                     blank: it.blank,
+                    firmware_raid: it.firmware_raid,
                     ..disk.clone()
                 } == **it
             })
             .cloned();
+        let device = root.join("dev").join(&disk.name);
         Some(same.unwrap_or_else(|| Disk {
-            blank: is_blank(&root.join("dev").join(&disk.name), bytes),
+            blank: is_blank(&device, bytes),
+            firmware_raid: is_firmware_raid(&device),
             ..disk
         }))
     };
@@ -85,6 +97,17 @@ pub fn read(root: &Path, known: &[Disk]) -> Vec<Disk> {
         .iter()
         .filter_map(|it| disk(it))
         .collect()
+}
+
+fn is_firmware_raid(device: &Path) -> bool {
+    RAID_SIGNATURES.iter().any(|(before_end, signature)| {
+        let mut found = vec![0; signature.len()];
+        let read = File::open(device).and_then(|mut file| {
+            file.seek(SeekFrom::End(-before_end))?;
+            file.read_exact(&mut found)
+        });
+        read.is_ok() && found == *signature
+    })
 }
 
 fn is_blank(device: &Path, bytes: u64) -> bool {

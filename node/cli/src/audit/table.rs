@@ -1,5 +1,6 @@
 //! Entries of the audit record for people, one on each line.
 
+use muster_model::listing;
 use muster_types::audit::{AuditEntry, FieldChange};
 
 use crate::output::{plain, shown, with_header};
@@ -46,10 +47,7 @@ fn row(entry: &AuditEntry) -> Vec<String> {
 /// What an entry changed, or else its detail, on one line.
 fn summary(entry: &AuditEntry) -> String {
     let changes = entry.changes.as_deref().unwrap_or_default();
-    let mut parts: Vec<String> = changes.iter().take(FIELDS_MAX).map(change).collect();
-    if changes.len() > FIELDS_MAX {
-        parts.push(format!("and {} more", changes.len() - FIELDS_MAX));
-    }
+    let mut parts = listing::shortened(changes.iter().map(change), FIELDS_MAX, "");
     parts.extend(Some(entry.detail.clone()).filter(|it| !it.is_empty()));
     harmless(&parts.join("; "))
 }

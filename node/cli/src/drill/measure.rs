@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
+use muster_client::outbound;
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 
@@ -32,9 +33,7 @@ pub fn https(connection: &Connection) -> Result<reqwest::Client, Error> {
     };
     let pem = std::fs::read(file).map_err(|error| failed(&error))?;
     let trusted = reqwest::Certificate::from_pem_bundle(&pem).map_err(|error| failed(&error))?;
-    let builder = reqwest::Client::builder()
-        .no_proxy()
-        .tls_certs_only(trusted);
+    let builder = outbound::http().no_proxy().tls_certs_only(trusted);
     builder.build().map_err(|error| failed(&error))
 }
 

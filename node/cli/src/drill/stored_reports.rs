@@ -3,7 +3,7 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use muster_client::{Call, Error as ClientError, Payload};
+use muster_client::{Call, Error as ClientError, Payload, outbound};
 use muster_types::cluster::{LIST_NODES, Node};
 use muster_types::objects::{GET_OBJECT, LIST_OBJECTS};
 use muster_types::uploads::UPLOAD_ARTIFACT;
@@ -100,7 +100,7 @@ pub async fn fetch(context: &Context, name: &str) -> Result<Report, Error> {
     let failed = |why: String| Error::Failed(format!("the report {name} cannot be read: {why}"));
     let mut last = failed("no node has an address to ask".to_owned());
     // This is plain HTTP. It needs no certificate authorities, and this host may have none.
-    let http = reqwest::Client::builder().no_proxy().tls_certs_only([]);
+    let http = outbound::http().no_proxy().tls_certs_only([]);
     let http = http.build();
     let http = http.map_err(|error| failed(error.to_string()))?;
     for Node { member, .. } in nodes {

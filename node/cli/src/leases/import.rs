@@ -8,6 +8,7 @@ use clap::Args;
 use muster_client::Call;
 use muster_import::lease_files::Contents;
 use muster_model::command::OldLease;
+use muster_model::listing::shortened;
 use muster_types::leases::{IMPORT_LEASES, ImportResult, ImportedLease, OldLeases};
 use serde_json::json;
 
@@ -168,12 +169,5 @@ fn for_people(contents: &Contents, items: &[ImportedLease], is_dry_run: bool) ->
 }
 
 fn first_of(all: &[String], separator: &str) -> String {
-    match all.split_at_checked(SHOWN_MAX) {
-        Some((shown, rest @ [_, ..])) => format!(
-            "{}{separator}and {} more (`-o json` has all)",
-            shown.join(separator),
-            rest.len()
-        ),
-        _ => all.join(separator),
-    }
+    shortened(all, SHOWN_MAX, " (`-o json` has all)").join(separator)
 }

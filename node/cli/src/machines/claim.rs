@@ -216,9 +216,7 @@ fn verdict(claim: &Claim) -> Result<(), Error> {
 
 fn warn(answer: &Value, has_ordered_power: bool) -> Result<(), Error> {
     let claim: Claim = read(answer)?;
-    for warning in claim.warnings {
-        eprintln!("muster: warning: {warning}");
-    }
+    crate::requests::warn(&claim.warnings);
     let unswitched = claim.machines.iter().filter(|it| it.power.is_none());
     for machine in unswitched.filter(|_| has_ordered_power) {
         let name = &machine.name;

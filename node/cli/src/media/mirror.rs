@@ -3,7 +3,7 @@
 use std::fmt;
 use std::time::Duration;
 
-use muster_client::chain;
+use muster_client::{chain, outbound};
 use muster_model::Sha256;
 use reqwest::{Client, Proxy, Response, StatusCode, Url, header};
 
@@ -142,8 +142,7 @@ impl Mirror {
             .transpose()
             .map_err(invalid)?;
         let builder = || {
-            let builder = Client::builder()
-                .user_agent(concat!("muster/", env!("CARGO_PKG_VERSION")))
+            let builder = outbound::http()
                 .connect_timeout(CONNECT_WAIT)
                 .read_timeout(SILENCE_MAX);
             match (&through, proxy) {

@@ -267,9 +267,7 @@ fn write(dir: &Path, files: &[(String, String)], unread: &[&str]) -> io::Result<
     }
     for (name, text) in files {
         // Half a file would make the next prune delete the other half.
-        let part = dir.join(format!(".{name}.part"));
-        fs::write(&part, format!("{MARK}\n{text}"))?;
-        fs::rename(part, dir.join(name))?;
+        muster_common::file::replace(&dir.join(name), format!("{MARK}\n{text}").as_bytes(), 0o666)?;
     }
     outdated.into_iter().try_for_each(fs::remove_file)
 }

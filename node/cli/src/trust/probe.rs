@@ -5,21 +5,20 @@
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use muster_client::outbound::crypto;
+use muster_client::outbound::{self, crypto};
 use muster_client::{Advice, Error as ClientError};
-use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
-use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
-use rustls::{CertificateError, ClientConfig, DigitallySignedStruct, SignatureScheme};
+use muster_common::root_cause;
+use muster_common::tls::{ServerChain, Trust, Verifier};
+use rustls::pki_types::CertificateDer;
+use rustls::{CertificateError, ClientConfig};
 
 use super::authority::Authority;
 use crate::Error;
 
-const REFUSED: rustls::Error = rustls::Error::InvalidCertificate(CertificateError::UnknownIssuer);
-
 /// The authority that an endpoint presents. Nothing about it is verified.
 pub async fn presented(endpoint: &str, timeout: Duration) -> Result<Authority, Error> {
     let setup = |error: &dyn std::error::Error| ClientError::Setup(error.to_string());
-    let recorder = Arc::new(Recorder::default());
+    let recorder = Arc::new(Verifier(Recorder::default()));
     let tls = ClientConfig::builder_with_provider(Arc::new(crypto()))
         .with_safe_default_protocol_versions()
         .map_err(|error| setup(&error))?
@@ -27,13 +26,14 @@ pub async fn presented(endpoint: &str, timeout: Duration) -> Result<Authority, E
         .with_custom_certificate_verifier(recorder.clone())
         .with_no_client_auth();
     // An HTTP client takes the same way as later requests, also through a proxy.
-    let http = reqwest::Client::builder()
+    let http = outbound::http()
         .tls_backend_preconfigured(tls)
         .https_only(true)
         .timeout(timeout);
     let http = http.build().map_err(|error| setup(&error))?;
     let failure = http.head(endpoint).send().await.err();
-    let (problem, next) = match recorder.0.get() {
+    let Verifier(Recorder(recorded)) = &*recorder;
+    let (problem, next) = match recorded.get() {
         Some(Some(certificate)) => return Ok(Authority::of(certificate)),
         Some(None) => (
             "it presents no CA".to_owned(),
@@ -54,49 +54,14 @@ pub async fn presented(endpoint: &str, timeout: Duration) -> Result<Authority, E
     }))
 }
 
-fn root_cause(error: &dyn std::error::Error) -> String {
-    error.source().map_or_else(|| error.to_string(), root_cause)
-}
-
 /// Keeps the last issuer in the chain of a server, and trusts nobody.
 #[derive(Debug, Default)]
 struct Recorder(OnceLock<Option<CertificateDer<'static>>>);
 
-impl ServerCertVerifier for Recorder {
-    fn verify_server_cert(
-        &self,
-        _: &CertificateDer<'_>,
-        issuers: &[CertificateDer<'_>],
-        _: &ServerName<'_>,
-        _: &[u8],
-        _: UnixTime,
-    ) -> Result<ServerCertVerified, rustls::Error> {
-        self.0
-            .get_or_init(|| issuers.last().cloned().map(CertificateDer::into_owned));
-        Err(REFUSED)
-    }
-
-    fn verify_tls12_signature(
-        &self,
-        _: &[u8],
-        _: &CertificateDer<'_>,
-        _: &DigitallySignedStruct,
-    ) -> Result<HandshakeSignatureValid, rustls::Error> {
-        Err(REFUSED)
-    }
-
-    fn verify_tls13_signature(
-        &self,
-        _: &[u8],
-        _: &CertificateDer<'_>,
-        _: &DigitallySignedStruct,
-    ) -> Result<HandshakeSignatureValid, rustls::Error> {
-        Err(REFUSED)
-    }
-
-    fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
-        crypto()
-            .signature_verification_algorithms
-            .supported_schemes()
+impl Trust for Recorder {
+    fn check(&self, chain: ServerChain<'_>) -> Result<(), rustls::Error> {
+        let last = chain.issuers.last().cloned();
+        self.0.get_or_init(|| last.map(CertificateDer::into_owned));
+        Err(CertificateError::UnknownIssuer.into())
     }
 }

@@ -2,6 +2,7 @@
 
 use std::rc::Rc;
 
+use muster_model::wildcard::matches as covers;
 use muster_model::{Condition, MacPattern};
 
 use crate::site::plain_name;
@@ -203,14 +204,6 @@ fn are_exclusive(one: &Condition, other: &Condition) -> bool {
 fn never_meet<T>(one: &[T], other: &[T], meet: impl Fn(&T, &T) -> bool) -> bool {
     let meets_other = |item: &T| other.iter().any(|theirs| meet(item, theirs));
     !one.is_empty() && !other.is_empty() && !one.iter().any(meets_other)
-}
-
-/// Whether a class that may end with `*` fits all that another one fits.
-fn covers(pattern: &str, other: &str) -> bool {
-    match pattern.strip_suffix('*') {
-        Some(start) => other.starts_with(start),
-        None => pattern == other,
-    }
 }
 
 /// Drops the demand for any class if another demand is for a certain one.

@@ -1,8 +1,7 @@
 //! The directory of an import. Only files that an import has written and nobody has changed are replaced or removed.
 
 use std::fs;
-use std::io::{self, Write as _};
-use std::os::unix::fs::PermissionsExt as _;
+use std::io;
 use std::path::{Path, PathBuf};
 
 use muster_model::ObjectKind;
@@ -78,15 +77,9 @@ impl Directory {
 
     /// Writes all or nothing. Half a file would make the next prune delete the other half.
     fn write(&self, File { path, text }: &File) -> io::Result<()> {
-        let folder = path.parent().filter(|it| !it.as_os_str().is_empty());
         let mode = if *path == self.secrets { 0o600 } else { 0o666 };
-        let mut part = tempfile::Builder::new()
-            .permissions(fs::Permissions::from_mode(mode))
-            .tempfile_in(folder.unwrap_or(Path::new(".")))?;
-        writeln!(part, "{}", self.mark(path, text))?;
-        part.write_all(text.as_bytes())?;
-        part.persist(path)?;
-        Ok(())
+        let marked = format!("{}\n{text}", self.mark(path, text));
+        muster_common::file::replace(path, marked.as_bytes(), mode)
     }
 
     fn is_own(&self, path: &Path) -> bool {

@@ -7,6 +7,7 @@ use muster_cli::host::RestoreOptions;
 use muster_raft::Backup;
 use muster_storage::command::PutMode;
 use muster_storage::journal::JournalFile;
+use muster_storage::listing::shortened;
 use muster_storage::model::{Object, ObjectKind, User, Webhook};
 use muster_storage::state::PendingAction;
 use muster_storage::{Command, State, Timestamp, journal_file};
@@ -80,11 +81,8 @@ pub fn report_pending(pending: &[PendingAction]) -> Vec<String> {
     pending.iter().map(PendingAction::to_string).collect()
 }
 
-fn tell_of_users(mut users: Vec<String>, at: Timestamp) {
-    if users.len() > USERS_NAMED_MAX {
-        let more = users.split_off(USERS_NAMED_MAX).len();
-        users.push(format!("and {more} more"));
-    }
+fn tell_of_users(users: Vec<String>, at: Timestamp) {
+    let users = shortened(users, USERS_NAMED_MAX, "");
     muster_cli::tell(
         format_args!(
             "muster: users, their roles and their passwords are back as they were at {at}, also those that were deleted or disabled since; \

@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use super::target::{Labels, Part, Scope, Target};
 use crate::rules::{against_labels, invalid};
+use crate::wildcard::matches;
 use crate::{Feature, ObjectKind, PowerAction, Rejection};
 
 /// What somebody does.
@@ -341,12 +342,6 @@ fn admits(patterns: Option<&[String]>, part: &Part<'_>, fits: fn(&str, &str) -> 
             Part::One(name) => fits(pattern, name),
         })
     })
-}
-
-fn matches(pattern: &str, name: &str) -> bool {
-    pattern
-        .strip_suffix('*')
-        .map_or(pattern == name, |start| name.starts_with(start))
 }
 
 /// `labels` and `labels.*` mean the same. `labels.a` does not include `labels.a.b`, which is another label.

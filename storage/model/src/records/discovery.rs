@@ -108,10 +108,7 @@ impl MarkSelection {
             // Its name and its user do not say which machines had it.
             return self.machine == "*" && self.removed_by.is_none();
         }
-        let is_named = match self.machine.strip_suffix('*') {
-            Some(start) => former.machine.starts_with(start),
-            None => former.machine == self.machine,
-        };
+        let is_named = crate::wildcard::matches(&self.machine, &former.machine);
         is_named && (self.removed_by.is_none() || self.removed_by == former.removed_by)
     }
 }

@@ -112,6 +112,9 @@ reported! {
         pub remote: bool = false,
         /// Whether it could be read, and had only zeros wherever the agent looked.
         pub blank: bool = true,
+        /// Whether it has the signature of a firmware RAID (Intel or DDF). No OS is installed on such a disk.
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        pub firmware_raid: bool = false,
     }
 
     /// A NIC.

@@ -399,7 +399,7 @@ impl State {
                     _ => None,
                 };
                 self.index_object(*kind, name, new)
-                    .map(|record| Row::Object(Box::new(unshare(record))))
+                    .map(|record| Row::Object(Box::new(Arc::unwrap_or_clone(record))))
             }
             (RowKey::Lease(address), row) => {
                 let new = match row {
@@ -440,13 +440,17 @@ impl State {
                     Some(Row::Cluster(cluster)) => Some(Arc::new(cluster)),
                     _ => None,
                 };
-                std::mem::replace(&mut self.cluster, new).map(|old| Row::Cluster(unshare(old)))
+                std::mem::replace(&mut self.cluster, new)
+                    .map(|old| Row::Cluster(Arc::unwrap_or_clone(old)))
             }
             (RowKey::Member(id), Some(Row::Member(record))) => self
                 .members
                 .insert(*id, Arc::new(record))
-                .map(|old| Row::Member(unshare(old))),
-            (RowKey::Member(id), _) => self.members.remove(id).map(|old| Row::Member(unshare(old))),
+                .map(|old| Row::Member(Arc::unwrap_or_clone(old))),
+            (RowKey::Member(id), _) => self
+                .members
+                .remove(id)
+                .map(|old| Row::Member(Arc::unwrap_or_clone(old))),
             (RowKey::BlockedAddress(address), row) => self.index_blocked_address(*address, row),
             (RowKey::Identifier(address), Some(Row::Identifier(identifier))) => self
                 .identifiers
@@ -564,8 +568,4 @@ impl State {
             _ => self.events.partition_point(|event| event.place() < place),
         }
     }
-}
-
-fn unshare<T: Clone>(shared: Arc<T>) -> T {
-    Arc::try_unwrap(shared).unwrap_or_else(|shared| (*shared).clone())
 }

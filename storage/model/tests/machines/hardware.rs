@@ -166,9 +166,10 @@ fn install_disk_names_the_disks_that_are_erased_or_is_refused() {
         ],
         ..Hardware::default()
     };
-    let said = |hardware: &Hardware, param: &Value| match hardware
-        .choose_disks(Some(param).filter(|it| !it.is_null()))
-    {
+    let said = |hardware: &Hardware, param: &Value| match hardware.choose_disks(
+        Some(param).filter(|it| !it.is_null()),
+        muster_model::schema::CURRENT,
+    ) {
         DiskChoice::Erases(disks) => Vec::from_iter(disks.iter().map(|it| &*it.name)).join(" "),
         DiskChoice::Stops(why) => why,
         DiskChoice::Unknown => "unknown".to_owned(),

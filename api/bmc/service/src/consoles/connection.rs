@@ -17,7 +17,7 @@ use tokio_util::sync::CancellationToken;
 use super::keyboard::Keyboard;
 use super::recordings::{ConsoleId, Recordings};
 use super::ssh::SshConsole;
-use crate::readings;
+use crate::readings::{self, failed};
 
 pub const CONNECTED: &str = "muster_serial_consoles_connected";
 const FAILURES: &str = "muster_serial_console_failures_total";
@@ -134,10 +134,6 @@ impl Connection {
 
     /// Checks, as a power action does, that the BMC at this address belongs to this machine.
     async fn checked_target(&self) -> Result<Target, BmcProblem> {
-        let unusable = |detail: String| BmcProblem {
-            cause: BmcCause::Answer,
-            detail,
-        };
         let found = self.cluster.read(|state| {
             let machine = state.machine_with_uuid(self.id.machine);
             let machine = machine.filter(|machine| machine.bmc.as_deref() == Some(&self.bmc))?;
@@ -145,18 +141,18 @@ impl Connection {
             Some((machine.clone(), power, state.foreign_controller(machine)))
         });
         let (machine, power, foreign) =
-            found.ok_or_else(|| unusable("the BMC was changed".to_owned()))?;
+            found.ok_or_else(|| failed("the BMC was changed".to_owned()))?;
         let refusal = power
             .problem
             .clone()
             .filter(|problem| problem.cause == BmcCause::Login);
         if let Some(why) = foreign.or(refusal.map(|problem| problem.detail)) {
-            return Err(unusable(why));
+            return Err(failed(why));
         }
         // Until a poll has stored its identity, nobody knows whether another machine has the same BMC.
         if power.state.is_none() {
             let why = "the BMC has not answered yet; see `muster machines power status`";
-            return Err(unusable(why.to_owned()));
+            return Err(failed(why.to_owned()));
         }
         let target = readings::target(&self.cluster, &machine)?;
         let mut session = Session::new(target.clone());

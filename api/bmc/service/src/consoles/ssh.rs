@@ -18,6 +18,7 @@ use tokio::sync::mpsc::Receiver;
 use tokio::time::{sleep, timeout};
 
 use super::vendors::{ShellGuard, Vendor};
+use crate::readings::failed;
 
 /// How long the login, and each command, may take.
 const ANSWER_WAIT: Duration = Duration::from_secs(30);
@@ -252,13 +253,6 @@ fn drop_ambient_capabilities() -> io::Result<()> {
         // EINVAL means that the kernel has no ambient capabilities.
         Ok(_) | Err(Errno::EINVAL) => Ok(()),
         Err(error) => Err(error.into()),
-    }
-}
-
-fn failed(detail: impl Into<String>) -> BmcProblem {
-    BmcProblem {
-        cause: BmcCause::Answer,
-        detail: detail.into(),
     }
 }
 

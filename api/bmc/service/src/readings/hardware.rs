@@ -15,7 +15,7 @@ use muster_storage::state::PAUSED;
 use tokio::sync::OwnedMutexGuard;
 use tokio::time::{Instant, timeout_at};
 
-use super::{BmcReader, check_identity, propose, store, target};
+use super::{BmcReader, check_identity, failed, propose, store, target};
 
 /// How long a BMC is asked while a client waits.
 pub const REQUEST_WAIT: Duration = Duration::from_secs(45);
@@ -30,30 +30,23 @@ pub struct CheckedSession {
     _turn: OwnedMutexGuard<Option<(Bmc, BmcProblem)>>,
 }
 
-fn problem(detail: impl Into<String>) -> BmcProblem {
-    BmcProblem {
-        cause: BmcCause::Answer,
-        detail: detail.into(),
-    }
-}
-
 async fn within<T>(
     end: Instant,
     work: impl Future<Output = Result<T, BmcProblem>>,
 ) -> Result<T, BmcProblem> {
     let done = timeout_at(end, work).await;
-    done.unwrap_or_else(|_| Err(problem("the BMC took too long to answer; try again later")))
+    done.unwrap_or_else(|_| Err(failed("the BMC took too long to answer; try again later")))
 }
 
 /// Why a BMC must not be asked now. After a refused login, more tries could lock the user out.
 pub fn obstacle(state: &State, machine: &Machine) -> Option<BmcProblem> {
     if state.is_paused() {
-        return Some(problem(PAUSED));
+        return Some(failed(PAUSED));
     }
     let known = state.power(machine.uuid)?.problem.clone();
     known
         .filter(|known| known.cause == BmcCause::Login)
-        .or_else(|| state.foreign_controller(machine).map(problem))
+        .or_else(|| state.foreign_controller(machine).map(failed))
 }
 
 impl BmcReader {
@@ -68,7 +61,7 @@ impl BmcReader {
         let turn = Self::turn_of(&self.long_readings, machine.uuid);
         let turn = timeout_at(end, turn.lock_owned()).await;
         let turn =
-            turn.map_err(|_| problem("the BMC is busy with another request; try again later"))?;
+            turn.map_err(|_| failed("the BMC is busy with another request; try again later"))?;
         if let Some(obstacle) = cluster.read(|state| obstacle(state, machine)) {
             return Err(obstacle);
         }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use muster_client::{chain, outbound};
 use muster_import::netbox::Listed;
 use reqwest::header::{ACCEPT, AUTHORIZATION, HeaderMap, HeaderValue, LOCATION};
-use reqwest::{Client, Response, StatusCode, Url, redirect};
+use reqwest::{Client, Response, StatusCode, Url};
 use serde::Deserialize;
 use serde_json::Value;
 
@@ -97,14 +97,9 @@ impl NetBox {
         if let Some(token) = token.filter(|token| !token.trim().is_empty()) {
             headers.insert(AUTHORIZATION, authorization(token)?);
         }
-        let http = Client::builder()
-            .tls_backend_preconfigured(
-                tls.map_err(|problem| Error::Usage(format!("--netbox-ca-file: {problem}")))?,
-            )
-            .user_agent(concat!("muster/", env!("CARGO_PKG_VERSION")))
+        let tls = tls.map_err(|problem| Error::Usage(format!("--netbox-ca-file: {problem}")))?;
+        let http = outbound::http_without_redirects(tls)
             .default_headers(headers)
-            // A redirect is usually to a sign-in page, and would lose the token.
-            .redirect(redirect::Policy::none())
             .connect_timeout(CONNECT_WAIT)
             .timeout(PAGE_WAIT)
             .build()

@@ -5,6 +5,7 @@ use std::ops::RangeInclusive;
 use serde_json::Value;
 
 use super::{Disk, Hardware};
+use crate::Feature;
 
 /// The param that names the disks of an install.
 pub const INSTALL_DISK: &str = "install-disk";
@@ -22,7 +23,7 @@ pub enum DiskChoice<'a> {
 
 impl Hardware {
     /// The disks that this value of the param chooses.
-    pub fn choose_disks(&self, param: Option<&Value>) -> DiskChoice<'_> {
+    pub fn choose_disks(&self, param: Option<&Value>, schema: u16) -> DiskChoice<'_> {
         let wanted = match param {
             Some(Value::Array(items)) => items.iter().collect(),
             one => vec![one.unwrap_or(&Value::Null)],
@@ -44,6 +45,11 @@ impl Hardware {
         }
         chosen.sort_by_key(|it| &it.name);
         chosen.dedup();
+        if Feature::UnusableDisks.is_in(schema)
+            && let Some(why) = why_unusable(&chosen, &wanted)
+        {
+            return DiskChoice::Stops(why);
+        }
         match chosen.len() == wanted.len() {
             true => DiskChoice::Erases(chosen),
             false => DiskChoice::Stops(format!(
@@ -121,6 +127,23 @@ impl Hardware {
             _ => return None,
         })
     }
+}
+
+/// Only the installer can tell whether multipath holds a single path.
+fn why_unusable(chosen: &[&Disk], wanted: &[&Value]) -> Option<String> {
+    if let Some(Disk { name, .. }) = chosen.iter().find(|disk| disk.firmware_raid) {
+        return Some(format!(
+            "{name} was a member of a firmware RAID at the last discovery; delete the array, and discover the machine again"
+        ));
+    }
+    let ([one, other], [first, second]) = (chosen, wanted) else {
+        return None;
+    };
+    let is_same_disk =
+        !one.wwn.is_empty() && (&one.wwn, &one.serial) == (&other.wwn, &other.serial);
+    let is_same_name = first == second && first.get("size").or(first.get("model")).is_none();
+    (is_same_disk || is_same_name)
+        .then(|| format!("both items of param `{INSTALL_DISK}` name the same disk, or paths to it"))
 }
 
 /// The sizes that fit `480GB`, `447.1G` or `>=1TB`.

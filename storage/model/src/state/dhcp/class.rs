@@ -8,7 +8,9 @@ use uuid::Uuid;
 use super::classified::{Classified, Place};
 use crate::command::DhcpClient;
 use crate::state::table::State;
-use crate::{Class, Condition, Lease, Machine, NextServer, Octets, Reservation, SiteDhcp, Subnet};
+use crate::{
+    Class, Condition, Lease, Machine, NextServer, Octets, Reservation, SiteDhcp, Subnet, wildcard,
+};
 
 /// Sub-options of option 82 (RFC 3046 §2.0).
 const CIRCUIT_ID: u8 = 1;
@@ -176,9 +178,9 @@ impl State {
         let stored = || Some(self.machine_of(client)?.bootenv.as_str());
         let bootenv = || client.bootenv.or_else(stored);
         fits(&condition.vendor_classes, |wanted| {
-            vendor.is_some_and(|class| like(class, wanted))
+            vendor.is_some_and(|class| wildcard::matches(wanted, class))
         }) && fits(&condition.user_classes, |wanted| {
-            users().any(|class| like(class, wanted))
+            users().any(|class| wildcard::matches(wanted, class))
         }) && fits(&condition.enterprises, |wanted| {
             traits.enterprises.contains(wanted)
         }) && fits(&condition.architectures, |wanted| {
@@ -256,13 +258,6 @@ impl State {
 /// Whether any item of a list matches. An empty list matches everything.
 fn fits<T>(list: &[T], one: impl FnMut(&T) -> bool) -> bool {
     list.is_empty() || list.iter().any(one)
-}
-
-fn like(text: &str, wanted: &str) -> bool {
-    match wanted.strip_suffix('*') {
-        Some(start) => text.starts_with(start),
-        None => text == wanted,
-    }
 }
 
 /// The circuit id and the remote id in option 82. None if it names no port.

@@ -293,7 +293,7 @@ impl State {
             None if has_own_layout || self.content_with(ObjectKind::Bootenv, bootenv).is_none() => {
                 DiskChoice::Unknown
             }
-            param => sighting.hardware.choose_disks(param),
+            param => sighting.hardware.choose_disks(param, self.schema()),
         }
     }
 

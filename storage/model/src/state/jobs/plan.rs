@@ -160,18 +160,14 @@ impl Plan {
     /// All obstacles in one text. None if there are none.
     pub fn refusal(&self) -> Option<String> {
         const NAMED: usize = 5;
-        let line = |(why, machines): (&String, &Vec<String>)| match machines.split_at_checked(NAMED)
-        {
-            _ if machines.is_empty() => why.clone(),
-            Some((first, rest @ [_, ..])) => {
-                format!("{} and {} more: {why}", first.join(", "), rest.len())
-            }
-            _ if machines.len() == 1 => format!(
+        let line = |(why, machines): (&String, &Vec<String>)| match machines.len() {
+            0 => why.clone(),
+            1 => format!(
                 "{0}: {1}",
                 machines.concat(),
                 why.replace("MACHINE", &machines.concat())
             ),
-            _ => format!("{}: {why}", machines.join(", ")),
+            _ => format!("{}: {why}", crate::listing::some_of(machines, NAMED)),
         };
         let lines = Vec::from_iter(self.obstacles.iter().map(line));
         (!lines.is_empty())

@@ -67,6 +67,60 @@ pub struct Risk {
     labels: BTreeMap<String, String>,
 }
 
+/// The commands that harm no machine. There is no wildcard, so the author of a new command has to decide.
+macro_rules! harmless {
+    () => {
+        Command::Found(_)
+            | Command::Refound(_)
+            | Command::LeaveSet { .. }
+            | Command::ForgetSet { .. }
+            | Command::Expect { .. }
+            | Command::ExpectLock { .. }
+            | Command::Bind(_)
+            | Command::Release { .. }
+            | Command::Decline { .. }
+            | Command::Quarantine { .. }
+            | Command::Expire
+            | Command::Reclaim { .. }
+            | Command::CorrectTime { .. }
+            | Command::EndLease { .. }
+            | Command::AddMember { .. }
+            | Command::UpdateMember(_)
+            | Command::ConfirmNodeOff { .. }
+            | Command::UnblockAddresses { .. }
+            | Command::RemoveMember { .. }
+            | Command::RaiseSchema { .. }
+            | Command::AddJoinToken(_)
+            | Command::RevokeJoinTokens
+            | Command::AddToken(_)
+            | Command::RevokeTokens { .. }
+            | Command::AddKey(_)
+            | Command::DropKeys { .. }
+            | Command::Alert(_)
+            | Command::Report { .. }
+            | Command::OpenAttempt { .. }
+            | Command::CancelInstall { .. }
+            | Command::LockMachine { .. }
+            | Command::UnlockMachine { .. }
+            | Command::LabelMachine { .. }
+            | Command::Saw { .. }
+            | Command::BootStalled { .. }
+            | Command::SawArch { .. }
+            | Command::SawExternalLease { .. }
+            | Command::RevokeToken { .. }
+            | Command::TokensUsed(_)
+            | Command::SignOn { .. }
+            | Command::EndSessions { .. }
+            | Command::SetProviderKeys(_)
+            | Command::Note(_)
+            | Command::SealJournal(_)
+            | Command::TrimJournal
+            | Command::Delivered(_)
+            | Command::SetTimeBack { .. }
+            | Command::ImportLeases { .. }
+    };
+}
+
 impl State {
     /// The machines in use that a command of this actor would harm. All parts of it are compared with the present state.
     pub fn risks(&self, command: &Command, by: &Actor) -> Vec<Risk> {
@@ -116,10 +170,19 @@ impl State {
                 JobCommand::Steer { job, how, machines } => {
                     self.risks_of_steering(*job, *how, machines, by)
                 }
-                _ => Vec::new(),
+                JobCommand::Delete { .. }
+                | JobCommand::Start { .. }
+                | JobCommand::Appeared { .. }
+                | JobCommand::Report(_)
+                | JobCommand::Tidy
+                | JobCommand::Invite { .. }
+                | JobCommand::Enroll { .. }
+                | JobCommand::Bind { .. }
+                | JobCommand::Dismiss { .. } => Vec::new(),
             },
             // A prune keeps what is in use, and a discovery rule acts only on machines that the site has never known.
-            _ => Vec::new(),
+            Command::Prune { .. } | Command::Discovery(_) => Vec::new(),
+            harmless!() => Vec::new(),
         }
     }
 
