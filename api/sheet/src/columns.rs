@@ -2,13 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use crate::Fault;
 use crate::grid::{COLUMNS_MAX, Row, TITLES_MAX};
 use crate::headers::{
-    EITHER, Header, KNOWN, Meaning, is_either, is_second_choice, meaning_of, names_controller,
-    plain,
+    EITHER, Header, KNOWN, Meaning, is_either, is_guess, is_second_choice, meaning_of,
+    names_controller, plain,
 };
 use crate::rows::{address, is_error, is_ipv6, is_nothing, macs};
+use crate::{Fault, Guesses};
 
 /// The most characters of a header that are read. Each fault and each label of its column repeats it.
 const HEADER_MAX: usize = 256;
@@ -94,6 +94,7 @@ pub fn find(
     mut rows: Vec<Row>,
     told: &BTreeMap<String, String>,
     notes: &mut Vec<String>,
+    guesses: &mut Guesses,
 ) -> Result<Table, Vec<Fault>> {
     let meanings = by_header(told).map_err(|fault| vec![fault])?;
     let told_for = |header: &str| meanings.get(&header.trim().to_lowercase());
@@ -134,6 +135,10 @@ pub fn find(
         );
         let meaning = match told_for(&cell.text) {
             Some(word) => told_meaning(&text, word).map_err(|it| faults.push(it)).ok(),
+            None if is_either(&text) && is_guess(&text) => {
+                notes.push(format!("column `{text}` was not read, because it may be about the machine or about its BMC; to have it read, {}", advice(&text, "FIELD")));
+                None
+            }
             None if is_either(&text) => {
                 let problem = format!(
                     "column `{text}` may be about the machine or about its BMC; {}",
@@ -168,6 +173,12 @@ pub fn find(
     }
     let mut table = Table { columns, rows };
     table.find_macs(|header| told_for(header).is_some(), notes);
+    *guesses = Guesses::of(
+        table
+            .columns
+            .iter()
+            .filter(|(header, _)| told_for(header).is_none()),
+    );
     table.find_cards(|header| told_for(header).is_some());
     table.settle(|header| told_for(header).is_some());
     table.settle_twins(|header| told_for(header).is_some());

@@ -158,6 +158,12 @@ const CARDS: &str = "nic card adapter interface port ethernet network lan lom oc
 const PROVISIONING: &str =
     "provisioning provision prov pxe netboot boot install installation deploy deployment";
 
+/// One of these beside `MAC` leaves no doubt that the column is meant to be read.
+const CERTAIN: &str = "nic eth eno lan lom port onboard pxe boot admin host primary system server";
+
+/// With one of these in its remark, a column of MACs may be there only for people.
+const LOOSE_REMARKS: &str = "second adapter interface node machine device deploy netboot";
+
 /// The most of such words on each side of `MAC`, as in `Embedded NIC 1 Port 1 PXE MAC`.
 const QUALIFIERS_MAX: usize = 5;
 
@@ -425,6 +431,37 @@ pub fn is_either(text: &str) -> bool {
             .find_map(|it| meaning_of_word(word.strip_prefix(it).or(word.strip_suffix(it))?));
         matches!(rest, Some(Meaning::Address | Meaning::Mac))
     })
+}
+
+/// Whether a header that is taken for a MAC or an address says so only loosely, as `Data MAC` and `PXE IP` do.
+pub fn is_guess(text: &str) -> bool {
+    let Header { main, remark } = Header::of(text);
+    let word = without_digits(&main);
+    let word = EITHER
+        .iter()
+        .fold(word, |word, either| word.replace(either, ""));
+    let mut rests = CERTAIN
+        .split_whitespace()
+        .flat_map(|nic| [word.strip_prefix(nic), word.strip_suffix(nic)])
+        .flatten();
+    let is_certain = known(&main).or(known(&word)).is_some()
+        || rests.any(|rest| rest.is_empty() || known(rest) == Some(Meaning::Mac));
+    let is_loose = |word: &str| is_mac(word) || is_provisioning_address(word);
+    let has_loose_remark = LOOSE_REMARKS
+        .split_whitespace()
+        .any(|word| remark.contains(word));
+    if is_certain {
+        return is_mac(&word) && has_loose_remark;
+    }
+    is_loose(&word) || Header::of(text).is_card()
+}
+
+/// Whether a header says that machines boot by its NIC.
+pub fn names_provisioning(text: &str) -> bool {
+    let header = plain(text);
+    PROVISIONING
+        .split_whitespace()
+        .any(|word| header.contains(word))
 }
 
 /// Whether a header has a name for a controller in it.

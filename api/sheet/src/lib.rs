@@ -1,12 +1,13 @@
 //! Reads a list of machines from a spreadsheet: CSV with any usual separator and encoding, or xlsx.
 //!
-//! Nothing is guessed. What could be read in two ways, and what a spreadsheet has spoiled, is a [`Fault`] with its row.
+//! What could be read in two ways, and what a spreadsheet has spoiled, is a [`Fault`] with its row.
 //! No text of this crate quotes a password.
 
 mod archive;
 mod columns;
 mod controllers;
 mod grid;
+mod guesses;
 mod headers;
 mod leaked_passwords;
 mod networks;
@@ -19,6 +20,7 @@ use std::net::Ipv4Addr;
 use muster_model::{BmcProtocol, Mac};
 
 pub use controllers::with_protocol;
+pub use guesses::{Guesses, Omission};
 pub use headers::Meaning;
 pub use networks::Network;
 
@@ -36,6 +38,10 @@ pub struct Sheet {
     pub networks: Vec<Network>,
     /// What people should know of how it was read.
     pub notes: Vec<String>,
+    /// The columns to leave out if the site refuses the sheet.
+    pub guesses: Guesses,
+    /// The note about the columns that were left out already. They may be why the site refuses it.
+    pub left_out: Option<String>,
 }
 
 /// What a sheet says of one machine. An empty cell says nothing.
@@ -116,7 +122,8 @@ impl Fault {
         }
     }
 
-    fn of_file(problem: impl Into<String>) -> Self {
+    /// A fault of the whole file.
+    pub fn of_file(problem: impl Into<String>) -> Self {
         Self {
             row: None,
             problem: problem.into(),
@@ -131,12 +138,27 @@ pub fn read(bytes: &[u8], told: &BTreeMap<String, String>) -> Result<Sheet, Vec<
     if let Some(networks) = networks::read(&grid) {
         return networks;
     }
-    let table = columns::find(grid, told, &mut notes)?;
-    let machines = rows::read(&table, &mut notes)?;
-    Ok(Sheet {
-        columns: table.columns,
-        machines,
-        networks: Vec::new(),
-        notes,
+    let attempt = |told: &BTreeMap<String, String>, guesses: &mut Guesses| {
+        let mut notes = notes.clone();
+        let table = columns::find(grid.clone(), told, &mut notes, guesses)?;
+        let machines = rows::read(&table, &mut notes)?;
+        Ok::<_, Vec<Fault>>(Sheet {
+            columns: table.columns,
+            machines,
+            networks: Vec::new(),
+            notes,
+            guesses: guesses.clone(),
+            left_out: None,
+        })
+    };
+    let mut guesses = Guesses::default();
+    attempt(told, &mut guesses).or_else(|faults| {
+        let reduced = guesses.omissions().into_iter().find_map(|omission| {
+            let mut sheet = attempt(&omission.added_to(told), &mut Guesses::default()).ok()?;
+            sheet.notes.insert(0, omission.note(&faults));
+            sheet.left_out = sheet.notes.first().cloned();
+            Some(sheet)
+        });
+        reduced.ok_or(faults)
     })
 }

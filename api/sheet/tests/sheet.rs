@@ -765,3 +765,37 @@ fn cells_and_headers_do_not_multiply() {
     let said = faults(format!("name,mac ({}\nm1,x\n", "1".repeat(100_000)));
     assert!(said.contains("is not a MAC") && said.len() < 1000, "{said}");
 }
+
+#[test]
+fn a_guessed_column_that_does_not_fit_is_left_out_with_a_note() {
+    let expected = machines("name,mac\nm1,52:54:00:00:00:51\nm2,52:54:00:00:00:52\n");
+    for (headers, first, second) in [
+        (
+            "Management Network MAC",
+            "52:54:00:00:01:51",
+            "52:54:00:00:01:52",
+        ),
+        ("Data MAC", "52:54:00:00:01:51", "pending"),
+        ("PXE IP", "10.77.0.51", "10.77.0.51"),
+        (
+            "PXE IP,PXE IP",
+            "10.77.0.51,10.77.1.51",
+            "10.77.0.52,10.77.1.52",
+        ),
+    ] {
+        let text = format!(
+            "name,mac,{headers}\nm1,52:54:00:00:00:51,{first}\nm2,52:54:00:00:00:52,{second}\n"
+        );
+        assert_eq!(machines(&text), expected, "{headers}");
+        let (notes, header) = (
+            sheet(&text).notes.concat(),
+            headers.split(',').next().unwrap(),
+        );
+        assert!(
+            notes.contains(&format!("column `{header}` was ")),
+            "{notes}"
+        );
+    }
+    let told = BTreeMap::from([("Data MAC".to_owned(), "mac".to_owned())]);
+    assert!(read(b"name,mac,Data MAC\nm1,52:54:00:00:00:51,pending\n", &told).is_err());
+}

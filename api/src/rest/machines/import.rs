@@ -3,7 +3,7 @@
 mod known;
 mod wanted;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use axum::Json;
 use axum::extract::State;
@@ -33,7 +33,7 @@ use crate::rest::request::extract::Forced;
 use crate::rest::write::settle::{admitted, settle};
 use crate::rest::write::{AuthenticatedCaller, permit, rejected, trial, write};
 use crate::{App, Shared};
-use wanted::{Wanted, Wish};
+use wanted::{Unanswered, Wanted, Wish};
 
 /// How many faults and notes an answer lists.
 const TOLD_MAX: usize = 100;
@@ -72,33 +72,12 @@ async fn import(
     let (request, rights) = (body.read()?, caller.rights());
     // A sheet can take as much memory as a large apply.
     let _room = app.large_apply.acquire().await;
-    let mut sheet = read(&request).await?;
-    let (wanted, mut faults) = wanted::of(&app, rights, &request, &mut sheet).await;
-    let mut steps: Vec<Step> = Vec::new();
-    for one in wanted {
-        let row = one.row;
-        let before = steps.last_mut().filter(|it| it.is_new_machine_of(&one));
-        let done = match before {
-            Some(machine) => reserve_with(&app, rights, machine, one),
-            None => step(&app, rights, one, force).await,
-        };
-        let has_failed = faults.last().is_some_and(|it| it.row == Some(row));
-        match done {
-            Ok(step) => steps.push(step),
-            // Without its machine, an address seems to be that of a stranger.
-            Err(problem)
-                if has_failed && matches!(problem.code, Code::Forbidden | Code::NotFound) => {}
-            Err(problem) if problem.code == Code::Forbidden || problem.status.is_server_error() => {
-                return Err(problem.inside(&format!("row {row}")));
-            }
-            Err(problem) => faults.push(Fault::at(row, problem.detail)),
-        }
-        tokio::task::coop::consume_budget().await;
-    }
-    let objects = rehearse(&app, rights, &steps, &mut faults);
-    if !faults.is_empty() {
-        return Err(refusal(faults));
-    }
+    let ImportPlan {
+        mut sheet,
+        steps,
+        objects,
+        ..
+    } = plan_that_fits(&app, rights, &request, force).await?;
     let report = trial::before_write(&app, rights, &objects, &[], force).await?;
     let hurts = caller.hurts(&app, &objects, &[]).await;
     let (items, commands): (Vec<_>, Vec<_>) =
@@ -144,11 +123,92 @@ async fn import(
     }))
 }
 
-async fn read(request: &Import) -> Result<Sheet, Problem> {
+/// What a sheet would write.
+struct ImportPlan {
+    sheet: Sheet,
+    steps: Vec<Step>,
+    objects: Vec<Object>,
+    faults: Vec<Fault>,
+}
+
+/// Leaves out guessed columns if the site refuses the sheet with them, or the caller may not write what they say.
+async fn plan_that_fits(
+    app: &App,
+    rights: &Rights,
+    request: &Import,
+    force: Force,
+) -> Result<ImportPlan, Problem> {
+    let sheet = read(request, request.columns.clone()).await?;
+    let (omissions, mut unanswered) = (sheet.guesses.omissions(), Unanswered::new());
+    let (faults, problem) = match plan(app, rights, request, sheet, force, &mut unanswered).await {
+        Ok(plan) if plan.faults.is_empty() => return Ok(plan),
+        Ok(plan) => {
+            let cause = plan.sheet.left_out.map(Fault::of_file);
+            (
+                plan.faults.clone(),
+                refusal(cause.into_iter().chain(plan.faults).collect()),
+            )
+        }
+        Err(problem) if problem.code == Code::Forbidden => {
+            (vec![Fault::of_file(&problem.detail)], problem)
+        }
+        Err(problem) => return Err(problem),
+    };
+    for omission in omissions {
+        if let Ok(sheet) = read(request, omission.added_to(&request.columns)).await
+            && let Ok(mut plan) = plan(app, rights, request, sheet, force, &mut unanswered).await
+            && plan.faults.is_empty()
+        {
+            plan.sheet.notes.insert(0, omission.note(&faults));
+            return Ok(plan);
+        }
+    }
+    Err(problem)
+}
+
+async fn plan(
+    app: &App,
+    rights: &Rights,
+    request: &Import,
+    mut sheet: Sheet,
+    force: Force,
+    unanswered: &mut Unanswered,
+) -> Result<ImportPlan, Problem> {
+    let (wanted, mut faults) = wanted::of(app, rights, request, &mut sheet, unanswered).await;
+    let mut steps: Vec<Step> = Vec::new();
+    for one in wanted {
+        let row = one.row;
+        let before = steps.last_mut().filter(|it| it.is_new_machine_of(&one));
+        let done = match before {
+            Some(machine) => reserve_with(app, rights, machine, one),
+            None => step(app, rights, one, force).await,
+        };
+        let has_failed = faults.last().is_some_and(|it| it.row == Some(row));
+        match done {
+            Ok(step) => steps.push(step),
+            // Without its machine, an address seems to be that of a stranger.
+            Err(problem)
+                if has_failed && matches!(problem.code, Code::Forbidden | Code::NotFound) => {}
+            Err(problem) if problem.code == Code::Forbidden || problem.status.is_server_error() => {
+                return Err(problem.inside(&format!("row {row}")));
+            }
+            Err(problem) => faults.push(Fault::at(row, problem.detail)),
+        }
+        tokio::task::coop::consume_budget().await;
+    }
+    let objects = rehearse(app, rights, &steps, &mut faults);
+    Ok(ImportPlan {
+        sheet,
+        steps,
+        objects,
+        faults,
+    })
+}
+
+async fn read(request: &Import, columns: BTreeMap<String, String>) -> Result<Sheet, Problem> {
     let bytes = STANDARD
         .decode(request.file.trim())
         .map_err(|_| Problem::invalid("file", "is not base64"))?;
-    let columns = request.columns.clone();
     let read = tokio::task::spawn_blocking(move || muster_sheet::read(&bytes, &columns)).await;
     read.map_err(|_| Problem::invalid("file", "is a damaged workbook; save it again"))?
         .map_err(refusal)

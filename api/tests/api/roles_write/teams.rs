@@ -55,3 +55,42 @@ async fn a_team_applies_a_new_machine_with_its_address() {
         .await
         .expect(200);
 }
+
+#[tokio::test]
+async fn a_guessed_address_that_the_team_may_not_reserve_is_left_out() {
+    let api = Api::with_machines(2).await;
+    let user = team(&api).await;
+    api.lease(2, 90).await;
+    let text = format!("name,mac,PXE IP,labels.rack\nm3,{},10.77.0.90,r1\n", mac(3));
+    let answer = api
+        .by(
+            &user,
+            "POST /import/machines",
+            json!({"file": STANDARD.encode(text)}),
+        )
+        .await
+        .expect(200);
+    assert_eq!(column(&answer.json(), "result"), "created");
+    assert!(
+        answer.text.contains("column `PXE IP` was left out"),
+        "{}",
+        answer.text
+    );
+}
+
+#[tokio::test]
+async fn a_refusal_names_the_typo_for_which_the_only_macs_were_left_out() {
+    let text = "name,Provisioning MAC\na,52:54:00:00:01:01\nb,52:54:00:00:01:0G\n";
+    let answer = Api::new()
+        .await
+        .post(
+            "/api/v1/import/machines",
+            &json!({"file": STANDARD.encode(text)}),
+        )
+        .await;
+    let refusal = answer.expect(422).text;
+    assert!(
+        refusal.contains("row 3: column `Provisioning MAC`"),
+        "{refusal}"
+    );
+}

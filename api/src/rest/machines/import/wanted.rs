@@ -1,5 +1,6 @@
 //! Which objects the rows of a sheet stand for. A row without MACs gets them from its controller.
 
+use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 use std::time::Duration;
 
@@ -58,11 +59,15 @@ struct Row {
     problem: Option<String>,
 }
 
+/// Why the BMCs of these rows could not be asked. A second login with a wrong password could lock the user out.
+pub type Unanswered = BTreeMap<usize, String>;
+
 pub async fn of(
     app: &App,
     rights: &Rights,
     request: &Import,
     sheet: &mut Sheet,
+    unanswered: &mut Unanswered,
 ) -> (Vec<Wanted>, Vec<Fault>) {
     let entries = std::mem::take(&mut sheet.machines);
     let rows = app.read_for(entries.len(), |state| {
@@ -71,6 +76,7 @@ pub async fn of(
             entry.shares_serial = known.is_shared(&entry);
             Row {
                 twin: known.twin_of(&entry),
+                problem: unanswered.get(&entry.row).cloned(),
                 ..Row::new(known.find(&entry), entry, request)
             }
         }))
@@ -78,6 +84,10 @@ pub async fn of(
     let asked = futures::stream::iter(rows)
         .map(|row| row.ask_controller(app, rights, request.accept_certificate));
     let mut rows: Vec<Row> = asked.buffered(ASKED.0).collect().await;
+    unanswered.extend(
+        rows.iter()
+            .filter_map(|row| Some((row.entry.row, row.problem.clone()?))),
+    );
     for row in rows.iter_mut().filter(|it| !it.needs_macs()) {
         let expected = row
             .known
@@ -222,7 +232,7 @@ impl Row {
             return self;
         };
         let needs_certificate = accepts && bmc.certificate.is_none();
-        if !needs_macs && !needs_certificate {
+        if self.problem.is_some() || (!needs_macs && !needs_certificate) {
             return self;
         }
         let asked = async {
