@@ -41,6 +41,7 @@ mod ipv6;
 mod journal;
 mod large_apply;
 mod leases;
+mod literal_labels;
 mod liveness;
 mod manual;
 mod missing;

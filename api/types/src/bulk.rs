@@ -67,7 +67,7 @@ impl<T: JsonSchema> JsonSchema for Bulk<T> {
 pub struct Selector {
     /// Only objects that meet this condition, as in a search.
     pub r#where: Option<String>,
-    /// Only machines with this label: `NAME` or `NAME=VALUE`.
+    /// Only machines with these labels, as in `rack=r[1-3],!spare`. Put a value with commas or brackets in quotes.
     pub label: Option<String>,
     /// Only the objects with these keys, at most 256.
     pub keys: Option<BTreeSet<String>>,

@@ -35,7 +35,7 @@ queries! {
     pub struct WatchQuery {
         /// Only events of these kinds, separated by commas, as in `machine,install,step`.
         pub kinds: Option<String> = "machine,step",
-        /// Only machines with this label: `NAME` or `NAME=VALUE`.
+        /// Only machines with these labels, as in `rack=r[1-3],!spare`. Put a value with commas or brackets in quotes.
         pub label: Option<String> = "rack=r1",
         /// Only items that meet this condition, as in `labels.rack in (r1, r2) and not locked`.
         pub r#where: Option<String> = "revision > 0",

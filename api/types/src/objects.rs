@@ -67,7 +67,7 @@ queries! {
         pub limit: Option<usize>,
         /// Start after this item: `next` of the previous page.
         pub after: Option<String>,
-        /// Only machines with this label: `NAME` or `NAME=VALUE`.
+        /// Only machines with these labels, as in `rack=r[1-3],!spare`. Put a value with commas or brackets in quotes.
         pub label: Option<String> = "rack=r1",
     }
 
@@ -75,7 +75,7 @@ queries! {
     pub struct SearchQuery {
         /// Only items that meet this condition, as in `labels.rack in (r1, r2) and not locked`.
         pub r#where: Option<String> = "revision > 0",
-        /// Only machines with this label: `NAME` or `NAME=VALUE`.
+        /// Only machines with these labels, as in `rack=r[1-3],!spare`. Put a value with commas or brackets in quotes.
         pub label: Option<String> = "rack=r1",
         /// Sort by these fields, separated by commas. `-` before a field puts the largest value first.
         pub sort: Option<String> = "-updated_at",
@@ -236,6 +236,8 @@ answers! {
         pub page: Page<Match>,
         /// With `count=true`: the matches on this page and all later ones.
         pub count?: Option<usize> = 12,
+        /// Set if `label` may mean other machines too.
+        pub warnings?: Vec<String> = ["`label` was read as a selector"],
     }
 
     /// A condition is met. `object` is null if it was `deleted`.

@@ -317,6 +317,10 @@ pub async fn run(context: &Context, verb: MachineVerb) -> Result<(), Error> {
                 .query("label", &label)
                 .cast();
             let search = list::search("machines", None).query("label", label);
+            // If this fails, the list says why.
+            if let Ok(first) = context.client.ask(search.clone().query("limit", "1")).await {
+                requests::warn(&first.warnings);
+            }
             list::print_usual(context, "machines", search, Some(plain)).await
         }
         MachineVerb::Params { machine } => {

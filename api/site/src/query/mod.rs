@@ -4,6 +4,7 @@
 
 mod condition;
 mod field;
+mod literal_label;
 mod order;
 mod parse;
 mod pattern;
@@ -13,6 +14,7 @@ mod scan;
 
 pub use condition::Condition;
 pub use field::Field;
+pub use literal_label::{LabelDoubt, Selection};
 pub use order::{Order, Rank};
 pub use rights::require;
 pub use row::{Item, Reader};

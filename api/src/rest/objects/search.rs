@@ -2,7 +2,7 @@
 
 use axum::extract::State;
 use axum::http::header;
-use muster_site::query::{Condition, Field, Item, Order, Rank, Reader, Scan};
+use muster_site::query::{Condition, Field, Item, Order, Rank, Reader, Scan, Selection};
 use muster_storage::access::Rights;
 use muster_types::Problem;
 use muster_types::limits::{PAGE_DEFAULT, PAGE_MAX};
@@ -69,7 +69,16 @@ async fn page(
     let limit = asked.limit.unwrap_or(PAGE_DEFAULT).clamp(1, PAGE_MAX);
     // Read first, so that a watch from this revision misses nothing.
     let revision = app.cluster.read(muster_storage::State::revision);
-    let (found, count) = first(&access.rights, &app, resource, &asked, limit + 1).await?;
+    let selection = Selection {
+        rights: &access.rights,
+        cluster: &app.cluster,
+        resource,
+        text: asked.r#where.as_deref(),
+        label: asked.label.as_deref(),
+    };
+    let (condition, warning) = selection.for_read().await?;
+    let (found, count) =
+        first(&access.rights, &app, resource, condition, &asked, limit + 1).await?;
     if found.is_empty() && asked.after.is_none() {
         check_meant(&access.rights, &app, resource, &asked).await?;
     }
@@ -107,6 +116,9 @@ async fn page(
     page += &format!(r#"],"next":{},"revision":{}"#, json!(next), revision.0);
     if asked.count {
         page += &format!(r#","count":{count}"#);
+    }
+    if let Some(warning) = warning {
+        page += &format!(r#","warnings":{}"#, json!([warning]));
     }
     Ok(page + "}")
 }
@@ -156,11 +168,10 @@ async fn first(
     rights: &Rights,
     app: &App,
     resource: Resource,
+    condition: Condition,
     asked: &SearchQuery,
     wanted: usize,
 ) -> Result<(Vec<(Rank, Item)>, usize), Problem> {
-    let condition =
-        Condition::selector(resource, asked.r#where.as_deref(), asked.label.as_deref())?;
     let order = asked
         .sort
         .as_deref()
