@@ -90,12 +90,10 @@ impl Catalogs {
         // Content that comes together was tested together.
         let is_own = |it: &Content| self.own.get(&it.name).is_some();
         let is_needed = |it: &Content| missing.iter().any(|new| is_own(new) == is_own(it));
-        let is_older = |it: &Content| {
-            self.installed
-                .get(&it.name)
-                .is_some_and(|old| age(old, it).is_lt())
-        };
-        match there.into_iter().find(|it| is_needed(it) && is_older(it)) {
+        match there
+            .into_iter()
+            .find(|it| is_needed(it) && self.is_newer_than_installed(it))
+        {
             Some(Content { name, version, .. }) => Err(Refusal::Conflict(format!(
                 "this needs content pack `{name}` {version}, and an older version is installed; run `muster content upgrade` first"
             ))),
@@ -123,6 +121,21 @@ impl Catalogs {
             }
         }
         Ok(all)
+    }
+
+    /// The names of the installed packs that are older than this pack expects, itself included.
+    pub fn outdated_for(&self, name: &str) -> Vec<String> {
+        let required = self.with_required(&[name.to_owned()]).unwrap_or_default();
+        let outdated = required
+            .into_iter()
+            .filter(|pack| self.is_newer_than_installed(pack));
+        outdated.map(|pack| pack.name.clone()).collect()
+    }
+
+    fn is_newer_than_installed(&self, pack: &Content) -> bool {
+        self.installed
+            .get(&pack.name)
+            .is_some_and(|old| age(old, pack).is_lt())
     }
 
     /// What differs from the installed content.

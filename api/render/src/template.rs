@@ -32,7 +32,10 @@ pub use context::RenderContext;
 pub use option_token::options_with_token;
 pub use preview::{Preview, Previewed, preview_all};
 pub use reader::{may_open, readable_params};
-pub use step::{StepScript, kinds_shown_to, reads_job_machines, script_as_template};
+pub use step::{
+    StepScript, kinds_shown_to, params_named_by, reads_job_machines, reads_reservations,
+    script_as_template,
+};
 pub use tags::calls;
 pub use worker::{COMMAND as WORKER_COMMAND, isolate, work};
 

@@ -6,3 +6,4 @@ pub mod content;
 pub mod merged;
 pub mod problems;
 pub mod sets;
+mod upgrade_trial;

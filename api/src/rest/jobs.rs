@@ -1,10 +1,11 @@
 //! Jobs: lists them, shows them, and takes what people say about them.
 
 pub mod agents;
+mod claim_params;
 pub mod files;
 pub mod logs;
 pub mod order;
-mod tokens;
+pub mod tokens;
 pub mod trial;
 mod unavailable;
 

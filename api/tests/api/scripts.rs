@@ -262,9 +262,8 @@ async fn an_output_of_other_machines_can_be_named_in_any_place() {
     assert_eq!(script_of(&job, 0), "<OUTPUT>");
 }
 
-#[tokio::test]
-async fn a_narrow_token_reads_no_more_through_an_order() {
-    let api = site().await;
+/// The header with an administrator's token that may only run jobs in rack `r1`.
+async fn narrow_token(api: &Api) -> String {
     let rules = json!([
         {"verbs": ["read", "run"], "kinds": ["machines"], "selector": {"rack": "r1"}},
         {"verbs": ["read", "use"], "kinds": ["tasks", "workflows"]},
@@ -275,7 +274,126 @@ async fn a_narrow_token_reads_no_more_through_an_order() {
     let wanted = json!({"ttl_secs": 3600, "name": "ci", "roles": ["rack"]});
     let made = api.post("/api/v1/users/ann/tokens", &wanted).await;
     let made = made.expect(201).json();
-    let token = format!("authorization: Bearer {}", made["token"].as_str().unwrap());
+    format!("authorization: Bearer {}", made["token"].as_str().unwrap())
+}
+
+#[tokio::test]
+async fn a_narrow_token_runs_a_task_without_the_reservations_that_it_may_not_read() {
+    let api = site().await;
+    let token = narrow_token(&api).await;
+    api.apply(&json!([{"kind": "reservation", "address": "10.77.0.50", "machine": "m2"}]))
+        .await
+        .expect(200);
+    let task = json!({"script": "{{ params.vip }} {{ reservations | length }}"});
+    let order = write(&api, task, vec![json!({"params": {"vip": "10.77.0.50"}})]).await;
+    let job = api.post(DRY_RUN, &order).await.expect(200).json();
+    assert_eq!(script_of(&job, 0), "10.77.0.50 1");
+
+    let job = api
+        .by(&token, "POST /dry-run/jobs", order.clone())
+        .await
+        .expect(200)
+        .json();
+    assert_eq!(script_of(&job, 0), "10.77.0.50 0");
+    let job = api.by(&token, "POST /jobs", order).await.expect(201).text;
+    assert!(
+        job.contains("task `t` cannot check whether an address"),
+        "{job}"
+    );
+    assert!(
+        api.cluster
+            .read(|state| state.all_jobs().all(|(job, _)| job.hides_reservations))
+    );
+}
+
+#[tokio::test]
+async fn a_job_that_misses_the_param_of_a_claim_warns() {
+    let api = site().await;
+    let objects = json!([
+        {"kind": "workflow", "name": "release", "steps": [{"approve": "Clean?"}]},
+        {"kind": "param", "name": "color", "default": "grey"},
+        {"kind": "pool", "name": "ci"},
+    ]);
+    api.apply(&objects).await.expect(200);
+    api.post(
+        "/api/v1/pooled/offer",
+        &json!({"pool": "ci", "machines": ["m1"]}),
+    )
+    .await
+    .expect(200);
+    let tenant = api
+        .robot("tenant", json!([{"verbs": ["claim"], "kinds": ["pools"]}]))
+        .await;
+    let claim = json!({"pool": "ci", "holder": "db", "params": {"color": "mauve"}});
+    api.by(&tenant, "POST /claims", claim).await.expect(200);
+
+    let mut order = write(
+        &api,
+        json!({"script": "{{ params.color }}"}),
+        vec![json!({})],
+    )
+    .await;
+    for (color, warns) in [("grey", true), ("blue", false)] {
+        let job = api.post(DRY_RUN, &order).await.expect(200);
+        assert_eq!(script_of(&job.json(), 0), color);
+        assert_eq!(
+            job.text.contains("m1: a claim has set param `color`"),
+            warns,
+            "{}",
+            job.text
+        );
+        assert!(!job.text.contains("mauve"), "{}", job.text);
+        order["params"] = json!({"color": "blue"});
+    }
+}
+
+#[tokio::test]
+async fn a_content_upgrade_names_the_installs_workflows_and_tokens_that_would_fail() {
+    let api = site().await;
+    narrow_token(&api).await;
+    let pack = |version: &str, checks: &str, scripts: [&str; 2]| {
+        json!({"content": [{"name": "ours", "version": version,
+            "templates": [{"name": "ours/checks", "contents": checks}],
+            "bootenvs": [{"name": "ours", "kernel": "vmlinuz", "installs": true, "checks": "ours/checks"}],
+            "tasks": [{"name": "first", "script": scripts[0]}, {"name": "second", "script": scripts[1]}]}]})
+    };
+    let dry_run = async |pack| {
+        let answer = api.post("/api/v1/dry-run/apply/content", &pack).await;
+        answer.expect(200).json()["warnings"].to_string()
+    };
+    api.post(
+        "/api/v1/apply/content",
+        &pack("1.0.0", "", ["true", "true"]),
+    )
+    .await
+    .expect(200);
+    api.apply(&json!([{"kind": "workflow", "name": "mine", "steps": [{"task": "first"}]}]))
+        .await
+        .expect(200);
+    api.change("m3", json!({"params": {"nic": "eno1"}})).await;
+
+    let harmless = dry_run(pack("1.1.0", "", ["date", "date"])).await;
+    assert!(!harmless.contains("affects"), "{harmless}");
+    let checks = "{% if params.nic %}error: `nic` is gone{% endif %}";
+    let warnings = dry_run(pack(
+        "2.0.0",
+        checks,
+        ["{{ params.new }}", "{{ pools | json }}"],
+    ))
+    .await;
+    for part in [
+        "affects an install of `ours` on machine `m3`: ",
+        "affects a job of `mine`: ",
+        "affects a job of `second` with token `ci` of user `ann`: ",
+    ] {
+        assert!(warnings.contains(part), "{part}: {warnings}");
+    }
+}
+
+#[tokio::test]
+async fn a_narrow_token_reads_no_more_through_an_order() {
+    let api = site().await;
+    let token = narrow_token(&api).await;
     for (task, status) in [
         (json!({"script": "echo pools {{ machine.name }}"}), 200),
         (json!({"script": "{{ pools | json }}"}), 403),

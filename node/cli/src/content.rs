@@ -16,7 +16,7 @@ use super::resource::{Mode, stored};
 use super::{Context, Error};
 use crate::requests::forced;
 use install::{InstallOptions, UpgradeOptions};
-pub use install::{ensure, ensure_in, installed_version};
+pub use install::{ensure, ensure_in, installed_version, offer_upgrade};
 use muster_content::{Catalog, Catalogs, Refusal};
 
 /// What can be done with content packs.

@@ -600,3 +600,35 @@ fn a_medium_stays_while_a_template_has_its_url() {
         user.check("media remove ours", code, "");
     }
 }
+
+/// Installs a version of the built-in pack `common` that has nothing in it.
+pub fn install_old_common(user: &Workstation) {
+    apply(user, "{kind: content, name: common, version: 1.0.0}", 0, "");
+}
+
+#[test]
+fn a_new_built_in_name_leaves_the_param_of_the_site_alone() {
+    for declaration in ["", "{kind: param, name: install-interface}\n---\n"] {
+        let (user, _site) = logged_in();
+        install_old_common(&user);
+        let site = format!(
+            "{declaration}{{kind: machine, name: a-1, macs: ['52:54:00:00:00:01'], params: {{install-interface: eno1}}}}\n---\n\
+            {{kind: medium, name: rocky-9, system: rocky-9, mirror: 'http://mirror.example.org/9', files: {{k: vmlinuz}}, boot: {{kernel: k}}}}"
+        );
+        apply(&user, &site, 0, "");
+        user.check(
+            "content upgrade --yes",
+            0,
+            "is called `muster-install-interface`",
+        );
+        user.check("content upgrade --yes", 0, "up to date");
+        write(
+            &user,
+            "key.pub",
+            "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIGvtZgmKrbmPVWEL9xlz1s+HusWY/hX9ShygBXZvKnWG ana",
+        );
+        user.done("params set ssh_authorized_keys -f key.pub");
+        user.done("machines install a-1 --bootenv rocky-9");
+        user.check("machines get a-1", 0, " install-interface: eno1");
+    }
+}

@@ -105,6 +105,8 @@ features! {
     PlainWording = 7,
     /// The choice of disks refuses firmware RAID members, and two paths to one disk.
     UnusableDisks = 8,
+    /// A job can run without seeing reservations.
+    HiddenReservations = 8,
 }
 
 impl State {

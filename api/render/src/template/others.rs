@@ -103,6 +103,9 @@ impl<'a> Others<'a> {
 
     /// The readable reservations of the addresses that are values of these params. All of a site would be too many.
     pub fn reservations(&self, params: &Value) -> Vec<Value> {
+        if self.job.hides_reservations {
+            return Vec::new();
+        }
         let values = params.as_object().into_iter().flat_map(Map::values);
         let texts = BTreeSet::from_iter(values.filter_map(Value::as_str));
         let found = texts.into_iter().filter_map(|text| self.reservation(text));

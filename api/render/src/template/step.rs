@@ -182,7 +182,7 @@ const RESERVATIONS: &str = "reservations";
 /// The most machines in all groups of a script. They are described while writes wait. Kubernetes has the same limit.
 const GROUPED_MAX: usize = 5000;
 
-/// The kinds of which the script of a task is shown objects that are no part of its job.
+/// The kinds of which the script of a task is shown objects that are no part of its job, apart from reservations.
 pub fn kinds_shown_to(state: &State, task: &Task) -> Vec<ObjectKind> {
     let mut kinds = Vec::new();
     if !task.groups.is_empty() {
@@ -193,10 +193,21 @@ pub fn kinds_shown_to(state: &State, task: &Task) -> Vec<ObjectKind> {
     if texts.have_variable(POOLS) {
         kinds.push(ObjectKind::Subnet);
     }
-    if texts.have_variable(RESERVATIONS) {
-        kinds.extend([ObjectKind::Reservation, ObjectKind::Machine]);
-    }
     kinds
+}
+
+/// Whether the script of a task is shown reservations, with the names of their machines.
+pub fn reads_reservations(state: &State, task: &Task) -> bool {
+    let sources = Sources::of(state);
+    let texts = Texts::of(&task.script, &sources).with_computed(&sources);
+    texts.have_variable(RESERVATIONS)
+}
+
+/// The params that the script of a task names, also in the templates that it includes.
+pub fn params_named_by(state: &State, task: &Task) -> BTreeSet<String> {
+    let sources = Sources::of(state);
+    let named = Texts::of(&task.script, &sources).fields_of(PARAMS);
+    named.into_iter().map(str::to_owned).collect()
 }
 
 /// Whether the script of a task can tell which machines its job has: by `job.machines`, or by `in_job` or `outputs` in a

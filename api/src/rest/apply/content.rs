@@ -14,6 +14,7 @@ use muster_storage::{Command, Feature, State};
 use muster_types::apply::{self as api, ChangedText, ContentOrder, ContentResult};
 use muster_types::{Problem, ProblemReason};
 
+use super::upgrade_trial;
 use crate::compat::remove_newer_fields;
 use crate::rest::handlers::Handlers;
 use crate::rest::request::body::Document;
@@ -53,6 +54,8 @@ async fn install(
             .cloned()
             .map(|object| Command::Put { object, mode }),
     );
+    let regressions =
+        upgrade_trial::run(&app, &caller, &objects, Command::Many(commands.clone())).await;
     let send = || write(&app, caller.clone(), None, Command::Many(commands.clone()));
     let (outcome, held_up) = match (send().await, &caller.dry_run) {
         // People can look at an upgrade before its time has come.
@@ -79,7 +82,7 @@ async fn install(
         .told
         .warnings
         .get_or_insert_default()
-        .extend(left_out);
+        .extend([left_out, regressions].concat());
     answer.told.trial = report.map(|it| it.trial());
     answer.revision = app.cluster.read(State::revision).0;
     Ok(Json(answer))

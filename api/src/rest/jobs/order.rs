@@ -120,7 +120,8 @@ fn permitted_plan(app: &App, caller: &Caller, order: &JobOrder) -> Result<Plan, 
         {
             return Err(unknown(caller, state, &order.name));
         }
-        let plan = state.plan(order, &caller.access.actor, state.time());
+        let mut plan = state.plan(order, &caller.access.actor, state.time());
+        tokens::narrow(caller.rights(), state, &mut plan.job);
         tokens::check(caller.rights(), state, &plan.job)?;
         Ok(plan)
     })
@@ -131,12 +132,13 @@ async fn submit(
     app: &Shared,
     caller: &Caller,
     keyring: &Keyring,
-    order: JobOrder,
+    mut order: JobOrder,
 ) -> Result<Job, Problem> {
     let (mut preview, mut warnings) = (Vec::new(), Vec::new());
     // The job of the first try would block a second one.
     if !caller.repeats(app) {
         let mut plan = permitted_plan(app, caller, &order)?;
+        order.hides_reservations = plan.job.hides_reservations;
         let mut doubts = Doubts::new();
         let errors;
         (preview, errors) = trial::try_scripts(app, caller, keyring, &plan, &mut doubts).await?;
@@ -147,7 +149,7 @@ async fn submit(
         }
         warnings = app
             .cluster
-            .read(|state| trial::warnings(state, &plan, doubts));
+            .read(|state| trial::warnings(caller.rights(), state, &plan, doubts));
         // With `power`, machines may begin without their agents.
         if !order.power {
             warnings.extend(muster_site::liveness::warning(&app.cluster, &plan.runs).await);

@@ -3,31 +3,76 @@
 
 use std::collections::BTreeSet;
 
-use muster_render::template::kinds_shown_to;
-use muster_storage::State;
+use muster_render::template::{kinds_shown_to, reads_reservations};
 use muster_storage::access::{Rights, Target, Verb};
-use muster_storage::model::Job;
+use muster_storage::model::{Job, ObjectKind};
+use muster_storage::{Feature, State};
 use muster_types::{Code, Problem};
+
+/// What the variable `reservations` tells of.
+const OF_RESERVATIONS: [ObjectKind; 2] = [ObjectKind::Reservation, ObjectKind::Machine];
+
+/// Keeps reservations from the scripts of a new job, if the token may not read them all. They serve only checks.
+pub fn narrow(rights: &Rights, state: &State, job: &mut Job) {
+    job.hides_reservations =
+        state.supports(Feature::HiddenReservations) && reveals_reservations(rights, state, job);
+}
+
+/// The checks that the job cannot make because of that.
+pub fn warnings(state: &State, job: &Job) -> Vec<String> {
+    let tasks = job
+        .tasks
+        .values()
+        .filter(|task| job.hides_reservations && reads_reservations(state, task));
+    tasks.map(|task| format!("task `{}` cannot check whether an address in its params, such as a virtual IP, is reserved, because the token may not read all reservations and machines", task.name)).collect()
+}
 
 /// Refuses a token that would read more through this job than it may itself.
 pub fn check(rights: &Rights, state: &State, job: &Job) -> Result<(), Problem> {
     if !rights.is_narrowed() {
         return Ok(());
     }
-    let of_user = Rights::of_user(state, rights.user());
     let tasks = job.tasks.values();
-    let kinds = BTreeSet::from_iter(tasks.flat_map(|task| kinds_shown_to(state, task)));
-    for kind in kinds {
-        let hides_some = state.objects_after(kind, None).any(|record| {
-            let target = Target::object(state, &record.object);
-            !rights.may(Verb::Read, &target) && of_user.as_ref().is_none_or(|it| it.sees(&target))
-        });
-        if hides_some {
-            let why = format!(
-                "by `groups`, `pools` or `reservations`, this job sees each {kind} that your user may read, but your token may read less; use a token that may read them all"
-            );
-            return Err(Problem::new(Code::Forbidden, why));
+    let kinds: BTreeSet<_> = tasks.flat_map(|task| kinds_shown_to(state, task)).collect();
+    let (variables, kind, or) = match kinds
+        .into_iter()
+        .find(|kind| hides_some(rights, state, *kind))
+    {
+        Some(kind) => ("`groups` or `pools`", kind, ""),
+        None if job.hides_reservations || !reveals_reservations(rights, state, job) => {
+            return Ok(());
         }
-    }
-    Ok(())
+        None if state.supports(Feature::HiddenReservations) => {
+            ("`reservations`", ObjectKind::Reservation, "")
+        }
+        None => (
+            "`reservations`",
+            ObjectKind::Reservation,
+            ", or run `muster cluster finalize`",
+        ),
+    };
+    let why = format!(
+        "by {variables}, this job sees each {kind} that your user may read, but your token may read less; use a token that may read them all{or}"
+    );
+    Err(Problem::new(Code::Forbidden, why))
+}
+
+fn reveals_reservations(rights: &Rights, state: &State, job: &Job) -> bool {
+    rights.is_narrowed()
+        && job
+            .tasks
+            .values()
+            .any(|task| reads_reservations(state, task))
+        && OF_RESERVATIONS
+            .into_iter()
+            .any(|kind| hides_some(rights, state, kind))
+}
+
+/// Whether the user of a token may read an object of this kind that the token may not.
+fn hides_some(rights: &Rights, state: &State, kind: ObjectKind) -> bool {
+    let of_user = Rights::of_user(state, rights.user());
+    state.objects_after(kind, None).any(|record| {
+        let target = Target::object(state, &record.object);
+        !rights.may(Verb::Read, &target) && of_user.as_ref().is_none_or(|user| user.sees(&target))
+    })
 }

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use muster_raft::Keyring;
 use muster_render::template::{self, Previewed, RenderContext, StepScript, nodes_for};
 use muster_storage::State;
+use muster_storage::access::Rights;
 use muster_storage::model::{self, Job, Machine, Run, Task, Work};
 use muster_storage::state::Plan;
 use muster_types::Problem;
@@ -52,7 +53,7 @@ pub async fn try_scripts(
 ) -> Result<(Vec<Preview>, ScriptErrors), Problem> {
     let (job, runs) = (&plan.job, plan.runs.as_slice());
     let is_shown = caller.dry_run.is_some();
-    let chosen = app.cluster.read(|state| chosen(state, job, runs, is_shown));
+    let chosen = caller.read_written(app, |state| chosen(state, job, runs, is_shown));
     let mut wanted = Vec::new();
     for (run, machine) in &chosen {
         for (step, _) in job.steps_of(run) {
@@ -136,7 +137,7 @@ async fn render(
     let (node, nodes) = nodes_for(&app.cluster, None);
     // A script may describe thousands of machines, so writes get a turn after each.
     let previews = Vec::from_iter(piece.iter().map(|wanted| {
-        app.cluster.read(|state| {
+        caller.read_written(app, |state| {
             let context = RenderContext {
                 machine: Some(wanted.machine),
                 node: node.clone(),
@@ -284,10 +285,12 @@ fn bootenvs_of<'a>(
 }
 
 /// What may be a mistake in an order, and may be meant.
-pub fn warnings(state: &State, plan: &Plan, doubts: Doubts) -> Vec<String> {
+pub fn warnings(rights: &Rights, state: &State, plan: &Plan, doubts: Doubts) -> Vec<String> {
     let mut all = steps_left_out(plan);
     all.extend(unused_params(state, plan));
     all.extend(installs_with_claim(state, plan));
+    all.extend(super::claim_params::warnings(rights, state, plan));
+    all.extend(super::tokens::warnings(state, &plan.job));
     all.extend(muster_site::prepare::step_warnings(state, plan));
     all.extend(
         doubts

@@ -22,7 +22,7 @@ pub fn command(app: &App, rights: &Rights, command: &Command) -> Result<(), Prob
 }
 
 /// As [`command`]. A hidden object gets the answer of a missing one, with the same advice.
-pub(super) fn check(rights: &Rights, state: &State, command: &Command) -> Result<(), Problem> {
+pub fn check(rights: &Rights, state: &State, command: &Command) -> Result<(), Problem> {
     rights.check(state, command).map_err(|denied| match denied {
         Denied::Hidden { kind, key } => missing(rights, state, kind, &key),
         Denied::Forbidden { .. } => denied.into(),

@@ -379,7 +379,7 @@ impl Cases {
 }
 
 /// Renders all cases. If the node has no time for them, nothing counts as tried.
-async fn try_out(cases: Vec<Case>) -> Tried {
+pub async fn try_out(cases: Vec<Case>) -> Tried {
     if cases.is_empty() {
         return Tried::done();
     }

@@ -1,16 +1,30 @@
 //! Finds the names of content that the site has taken, and offers others.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use clap::Args;
 use muster_client::Error as ClientError;
 use muster_model::{Content, ObjectKind, Param};
+use muster_types::selector::quoted;
 use serde_json::Value;
 
 use crate::requests::pages;
 use crate::resource::search;
 use crate::{Context, Error, compat, confirm};
-use muster_content::{Catalog, Names};
+use muster_content::{Catalog, Catalogs, Names};
+
+/// Nodes find these params only under their own names.
+const READ_BY_MUSTER: [&str; 9] = [
+    "architecture",
+    "erase-disks",
+    "http-proxy",
+    "install-agent",
+    "install-disk",
+    "install-medium",
+    "no-proxy",
+    "secure-boot",
+    "ssh_authorized_keys",
+];
 
 /// What to do where the site has an object of the same name.
 #[derive(Debug, Default, Args)]
@@ -67,8 +81,8 @@ impl Taken {
             (ObjectKind::Param, "name,secure"),
             (ObjectKind::Template, "name,contents"),
             (ObjectKind::Bootenv, "name"),
-            (ObjectKind::Task, "name"),
-            (ObjectKind::Workflow, "name"),
+            (ObjectKind::Task, "name,script"),
+            (ObjectKind::Workflow, "name,steps"),
         ] {
             let call = search(kind.plural(), None).query("fields", format!("{fields},owned_by"));
             let items = match pages(context, call, None).await {
@@ -102,8 +116,8 @@ impl Taken {
             && texts.any(|text| forms.iter().any(|it| text.contains(it)))
     }
 
-    /// For each name of the content that is taken: `KIND/NAME`, and a name that is free.
-    fn offers(&self, content: &Content) -> Vec<(String, String)> {
+    /// For each name of the content that is taken: `KIND/NAME`, and a name that is free. The site uses the `undeclared` params too.
+    fn offers(&self, content: &Content, undeclared: &BTreeSet<String>) -> Vec<(String, String)> {
         let is_taken = |kind, name: &str| {
             self.get(kind, name)
                 .is_some_and(|it| it["owned_by"] != content.name)
@@ -128,7 +142,7 @@ impl Taken {
                 content
                     .declares
                     .iter()
-                    .filter(|it| self.would_hide(it))
+                    .filter(|it| self.would_hide(it) || undeclared.contains(&it.name))
                     .map(|it| (ObjectKind::Param, it.name.as_str())),
             )
             .map(offer)
@@ -156,6 +170,85 @@ impl Taken {
     }
 }
 
+/// Renames what a new version of built-in content adds, where the site already uses the name. So all that the site has
+/// keeps its meaning.
+pub async fn avoid_site_names(
+    context: &Context,
+    catalogs: &Catalogs,
+    wanted: &[&Content],
+    names: &mut Names,
+) -> Result<(), Error> {
+    let taken = Taken::read(context).await?;
+    // Built-in content may have used a param before it declared it.
+    let is_replaced = |pack: &&Content| {
+        catalogs
+            .built_in
+            .get(&pack.name)
+            .is_some_and(|new| new.version != pack.version)
+    };
+    let known = words_in(catalogs.installed.iter().filter(is_replaced));
+    let of_site = words_in(
+        taken
+            .0
+            .values()
+            .filter(|object| object["owned_by"].is_null()),
+    );
+    for content in wanted {
+        let (content, mut undeclared) = (names.applied_to(content), BTreeSet::new());
+        for Param { name, .. } in &content.declares {
+            if !known.contains(name.as_str())
+                && taken.get(ObjectKind::Param, name).is_none()
+                && (of_site.contains(name) || has_values(context, name).await?)
+            {
+                undeclared.insert(name.clone());
+            }
+        }
+        for (old, new) in taken.offers(&content, &undeclared) {
+            let is_fixed = old
+                .strip_prefix("param/")
+                .is_some_and(|name| READ_BY_MUSTER.contains(&name));
+            if is_fixed || names.renamed.contains_key(&old) {
+                continue;
+            }
+            let adopt = old
+                .strip_prefix("param/")
+                .filter(|name| undeclared.contains(*name));
+            let adopt = adopt.map(|name| {
+                format!("; if your values are meant for it, add --rename {old}={name}")
+            });
+            eprintln!(
+                "muster: the site already uses {old}, so that of the content pack is called `{new}`{}",
+                adopt.unwrap_or_default()
+            );
+            names.renamed.insert(old, new);
+        }
+    }
+    Ok(())
+}
+
+/// All that may be the name of a param in these objects.
+fn words_in(objects: impl Iterator<Item = impl serde::Serialize>) -> BTreeSet<String> {
+    let text = serde_json::json!(objects.collect::<Vec<_>>()).to_string();
+    let words = text.split(|sign: char| !sign.is_alphanumeric() && !"_-".contains(sign));
+    words.map(str::to_owned).collect()
+}
+
+/// Whether a machine or a profile that the user may read has this param.
+async fn has_values(context: &Context, param: &str) -> Result<bool, Error> {
+    let condition = format!("{}!=null", quoted(&format!("params.{param}")));
+    for resource in ["profiles", "machines"] {
+        let call = search(resource, Some(&condition))
+            .query("fields", "name")
+            .query("limit", "1");
+        match context.client.ask(call).await {
+            Ok(found) if !found.page.items.is_empty() => return Ok(true),
+            Ok(_) | Err(ClientError::Problem { status: 403, .. }) => {}
+            Err(error) => return Err(error.into()),
+        }
+    }
+    Ok(false)
+}
+
 /// The content with names that are free. On a terminal this asks whether to take the offered names. Elsewhere the
 /// error has them, as flags for `command`.
 pub async fn settle(
@@ -170,7 +263,7 @@ pub async fn settle(
         .try_for_each(|it| taken.check_kept(it, &names))?;
     let offers: Vec<_> = wanted
         .iter()
-        .flat_map(|it| taken.offers(&names.applied_to(it)))
+        .flat_map(|it| taken.offers(&names.applied_to(it), &BTreeSet::new()))
         .collect();
     if !offers.is_empty() {
         eprintln!(

@@ -38,7 +38,7 @@ pub struct InstallOptions {
 }
 
 /// What `upgrade` takes.
-#[derive(Debug, Args)]
+#[derive(Debug, Default, Args)]
 pub struct UpgradeOptions {
     #[command(flatten)]
     install: InstallOptions,
@@ -104,6 +104,33 @@ impl InstallOptions {
 pub async fn installed_version(context: &Context, name: &str) -> Option<String> {
     let catalogs = super::catalogs(context, &Source::default()).await.ok()?;
     Some(catalogs.installed.get(name)?.version.clone())
+}
+
+/// Offers to upgrade the built-in packs that the pack of this name needs in a newer version. Without a terminal it names
+/// the command.
+pub async fn offer_upgrade(context: &Context, name: &str) -> Result<(), Error> {
+    let Ok(catalogs) = super::catalogs(context, &Source::default()).await else {
+        // The install of the pack says why.
+        return Ok(());
+    };
+    let mut options = UpgradeOptions::default();
+    options.install.names = catalogs.outdated_for(name);
+    if options.install.names.is_empty() {
+        return Ok(());
+    }
+    let need = format!(
+        "muster: `{name}` uses content packs of an older Muster: {}",
+        options.install.names.join(", ")
+    );
+    let can_ask = confirm::can_ask() && !context.printer.for_programs();
+    let is_missing = catalogs.installed.get(name).is_none();
+    if can_ask && is_missing && confirm::ask(&format!("{need}\nShow their upgrade now?"))? {
+        return upgrade(context, &options).await;
+    }
+    let then = is_missing.then(|| format!(", and then `muster content install {name}`"));
+    let then = then.unwrap_or_default();
+    eprintln!("{need}; run `{}`{then}", options.install.command("upgrade"));
+    Ok(())
 }
 
 /// Installs the built-in content of this name, if there is such content and the cluster lacks it.
@@ -201,13 +228,16 @@ fn row(catalogs: &Catalogs, content: &Content) -> Value {
 pub async fn upgrade(context: &Context, options: &UpgradeOptions) -> Result<(), Error> {
     let (install, printer) = (&options.install, context.printer);
     let catalogs = super::catalogs(context, &install.source).await?;
-    let chosen = install.choices.names(&catalogs.installed);
+    let mut chosen = install.choices.names(&catalogs.installed);
     let changed = catalogs.to_upgrade(&install.names, &chosen, options.downgrade)?;
     if changed.is_empty() {
         return match printer.for_programs() {
             true => printer.object(&json!({"items": [], "texts": []})),
             false => printer.done("the installed content packs are up to date"),
         };
+    }
+    if install.source.file.is_none() {
+        clashes::avoid_site_names(context, &catalogs, &changed, &mut chosen).await?;
     }
     let content = clashes::settle(context, &changed, chosen, &install.command("upgrade")).await?;
     let call = install.call(&content);
@@ -225,7 +255,12 @@ pub async fn upgrade(context: &Context, options: &UpgradeOptions) -> Result<(), 
             super::check_unchanged(context, &catalogs, &content).await?;
             Ok(context.client.ask(call.clone()).await?)
         };
-        tell(&between_installs(send, options.wait).await?.told);
+        let mut told = between_installs(send, options.wait).await?.told;
+        let said = preview.told.warnings.as_deref().unwrap_or_default();
+        told.warnings
+            .get_or_insert_default()
+            .retain(|warning| !said.contains(warning));
+        tell(&told);
     }
     let rows: Vec<_> = content.iter().map(|it| row(&catalogs, it)).collect();
     match printer.for_programs() {

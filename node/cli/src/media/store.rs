@@ -244,6 +244,9 @@ impl<'a> Destination<'a> {
                     "{done}. But its content pack is not installed: {error}"
                 ))
             };
+            content::offer_upgrade(self.context, system)
+                .await
+                .map_err(partly)?;
             content::ensure(self.context, system)
                 .await
                 .map_err(partly)?;

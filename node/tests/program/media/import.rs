@@ -332,3 +332,21 @@ fn a_node_makes_the_same_medium_of_an_uploaded_iso() {
         assert_eq!(call("uploads/recognise", body)["code"], code, "{body}");
     }
 }
+
+#[test]
+#[ignore = "needs xorriso or genisoimage"]
+fn a_medium_offers_the_content_upgrade_that_it_needs() {
+    let lab = Lab::new();
+    crate::content::install_old_common(&lab);
+    lab.iso("some.iso", "Rocky-9-6-x86_64-dvd", EL_BOOT);
+    lab.check(
+        "media import some.iso",
+        6,
+        "run `muster content upgrade common`, and then `muster content install rocky-9`",
+    );
+    let mut terminal = lab.terminal("media import some.iso");
+    terminal.shows("Show their upgrade now?");
+    terminal.press("y\ny\n");
+    assert_eq!(terminal.exit_code(), 0);
+    lab.done("bootenvs get rocky-9");
+}

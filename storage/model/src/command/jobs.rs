@@ -116,6 +116,9 @@ pub struct JobOrder {
     /// A task that is no object. The job runs this one. Since schema 6.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub task: Option<Box<Task>>,
+    /// See [`Job::hides_reservations`](crate::Job::hides_reservations).
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub hides_reservations: bool,
 }
 
 /// What a person can say about a job.

@@ -52,6 +52,9 @@ pub struct Job {
     /// Whether its only task came with the order, and is no object.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_inline: bool,
+    /// Whether its scripts get no reservations, because the token of its request may not read them. Since schema 8.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub hides_reservations: bool,
     /// The schema at its order, whose rules its selectors keep. Since schema 7.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub schema: Option<u16>,

@@ -88,6 +88,7 @@ impl State {
             blocks: Vec::new(),
             delegates: Vec::new(),
             is_inline: order.task.is_some(),
+            hides_reservations: order.hides_reservations,
             schema: self.supports(Feature::MachineUses).then(|| self.schema()),
         };
         let mut plan = Plan {
