@@ -36,6 +36,8 @@ pub struct App {
     pub bmc_reader: Arc<BmcReader>,
     /// The serial consoles of machines.
     pub consoles: Arc<Consoles>,
+    /// Where the audit log has the entries of each key.
+    pub audit_index: muster_journal::KeyIndex,
     /// The services beside the API.
     pub(crate) node: Box<dyn node::Node>,
     /// Cancelled when the server stops: ends streams that would never end by themselves.
@@ -60,6 +62,7 @@ impl App {
             gathered: audit::Gathered::default(),
             oidc: oidc::Memory::default(),
             bmc_reader: Arc::default(),
+            audit_index: muster_journal::KeyIndex::default(),
             node: Box::new(node),
             stopping,
             backups: Arc::new(Semaphore::new(rest::BACKUPS_MAX)),
@@ -73,6 +76,7 @@ impl App {
             tokio::join!(
                 muster_journal::keep(&self.cluster),
                 muster_journal::webhooks::run(&self.cluster),
+                self.audit_index.keep(&self.cluster),
                 audit::run(&self),
                 auth::run(&self),
                 oidc::run(&self),

@@ -6,7 +6,7 @@
 use std::fs::File;
 use std::io::{self, ErrorKind, Read as _, Write as _};
 
-use bytes::{Buf as _, Bytes};
+use bytes::{Buf as _, Bytes, BytesMut};
 use flate2::Compression;
 use flate2::bufread::GzDecoder;
 use flate2::write::GzEncoder;
@@ -23,6 +23,9 @@ const LEVEL: u32 = 2;
 /// No file that a node has written comes near this size when it is unpacked.
 const UNPACKED_MAX: u64 = 256 << 20;
 
+/// How many bytes are unpacked at a time.
+const STEP: usize = 64 << 10;
+
 /// The bytes of a file with these stored entries.
 pub fn pack<'a>(entries: impl IntoIterator<Item = &'a [u8]>) -> io::Result<Vec<u8>> {
     let mut plain = FIRST_LINE.to_vec();
@@ -38,20 +41,37 @@ pub fn pack<'a>(entries: impl IntoIterator<Item = &'a [u8]>) -> io::Result<Vec<u
 
 /// The stored entries in the bytes of a file.
 pub fn unpack(packed: &[u8]) -> io::Result<Vec<Bytes>> {
+    unpack_first(packed, usize::MAX)
+}
+
+/// As [`unpack`], but stops after `count` entries.
+pub fn unpack_first(packed: &[u8], count: usize) -> io::Result<Vec<Bytes>> {
     let invalid = |why: &str| io::Error::new(ErrorKind::InvalidData, why);
-    let mut plain = Vec::new();
-    GzDecoder::new(packed)
-        .take(UNPACKED_MAX)
-        .read_to_end(&mut plain)?;
-    if !plain.starts_with(FIRST_LINE) {
+    let mut decoder = GzDecoder::new(packed).take(UNPACKED_MAX);
+    let mut plain = BytesMut::new();
+    // Whether there are so many more bytes.
+    let mut unpack_up_to = |plain: &mut BytesMut, length: usize| {
+        while plain.len() < length {
+            let filled = plain.len();
+            plain.resize(filled + STEP, 0);
+            let read = decoder.read(plain.split_at_mut(filled).1)?;
+            plain.truncate(filled + read);
+            if read == 0 {
+                return Ok(false);
+            }
+        }
+        io::Result::Ok(true)
+    };
+    if !unpack_up_to(&mut plain, FIRST_LINE.len())?
+        || plain.split_to(FIRST_LINE.len()) != FIRST_LINE
+    {
         return Err(invalid("this version of muster does not know its format"));
     }
-    let mut rest = Bytes::from(plain).split_off(FIRST_LINE.len());
     let mut entries = Vec::new();
-    while !rest.is_empty() {
-        match rest.try_get_u32() {
-            Ok(length) if length as usize <= rest.len() => {
-                entries.push(rest.split_to(length as usize))
+    while entries.len() < count && (unpack_up_to(&mut plain, 4)? || !plain.is_empty()) {
+        match plain.try_get_u32() {
+            Ok(length) if unpack_up_to(&mut plain, length as usize)? => {
+                entries.push(plain.split_to(length as usize).freeze())
             }
             _ => return Err(invalid("its last entry is incomplete")),
         }

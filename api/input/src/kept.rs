@@ -11,8 +11,8 @@ use muster_types::{Problem, ProblemReason};
 use serde_json::{Map, Value, json};
 
 use super::{Draft, PASSWORD, PASSWORD_HASH};
-use crate::credentials::{self, has_hidden_part};
 use crate::draft::MISSING;
+use crate::secrets::{self, has_hidden_part};
 
 impl Draft {
     /// Puts back the secrets that were hidden when the object was read. So people can read an object, edit it and
@@ -27,7 +27,7 @@ impl Draft {
         }
         let record = state.object(self.kind, self.key()?)?;
         // First, because other secrets stay only if the URL is the same.
-        let has_credentials = credentials::put_back(&mut self.fields, &record.object);
+        let has_credentials = secrets::put_back(&mut self.fields, &record.object);
         let kept = match &record.object {
             Object::User(user) => {
                 let is_kept = self.leaves_out(PASSWORD_HASH);
@@ -192,10 +192,10 @@ fn with_hidden_parts(object: &Object) -> Vec<String> {
         // The check of the URL says so.
         fields.remove("url");
     }
-    let own = fields.iter().filter(|(_, value)| has_hidden_part(value));
     let params = object.params().into_iter().flat_map(|params| params.plain);
-    let params = params.filter(|(_, value)| has_hidden_part(value));
-    own.map(|(name, _)| name.clone())
+    let params = params.filter(|(name, value)| has_hidden_part(name, value));
+    secrets::with_hidden_parts(&fields)
+        .cloned()
         .chain(params.map(|(name, _)| format!("params.{name}")))
         .collect()
 }

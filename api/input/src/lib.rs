@@ -4,7 +4,6 @@
 
 mod coercion;
 mod compat;
-pub mod credentials;
 mod draft;
 pub mod file;
 mod findings;
@@ -14,6 +13,7 @@ pub mod options;
 pub mod params;
 pub mod read;
 mod rules;
+pub mod secrets;
 mod shape;
 mod steps;
 pub mod yaml;

@@ -3,6 +3,7 @@
 //! The state adds the entries ([`muster_storage::journal`]). Nothing here can change one.
 
 mod files;
+mod index;
 mod reader;
 mod seal;
 mod search;
@@ -11,6 +12,7 @@ mod verify;
 pub mod webhooks;
 
 pub use files::store as store_blob;
+pub use index::{IndexTerm, KeyIndex};
 pub use reader::{Found, Reader};
 pub use seal::{describe_metrics, keep};
 pub use search::{Filter, Place, Search};

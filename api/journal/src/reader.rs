@@ -15,6 +15,7 @@ use muster_types::{Code, Problem};
 use regex::bytes::Regex;
 
 use super::files::{self, in_turn};
+use super::index::{IndexTerm, KeyIndex};
 
 /// How many entries are taken from the tail, or decoded, at a time.
 const STEP: usize = 256;
@@ -57,6 +58,8 @@ pub struct Reader {
     numbers: RangeInclusive<u64>,
     times: RangeInclusive<Timestamp>,
     mentions: Arc<Vec<Regex>>,
+    /// With the hash of the term that the wanted entries have.
+    index: Option<(KeyIndex, u32)>,
     loaded: VecDeque<Bytes>,
     decoded: VecDeque<Found>,
     lost: Vec<String>,
@@ -79,6 +82,7 @@ impl Reader {
             numbers: from..=u64::MAX,
             times: Timestamp(0)..=Timestamp(u64::MAX),
             mentions: Arc::default(),
+            index: None,
             loaded: VecDeque::new(),
             decoded: VecDeque::new(),
             lost: Vec::new(),
@@ -116,6 +120,21 @@ impl Reader {
         self
     }
 
+    /// Skips the entries that are known to lack this term. The caller still has to check the others.
+    #[must_use]
+    pub fn about(self, index: &KeyIndex, term: IndexTerm<'_>) -> Self {
+        Self {
+            index: Some((index.clone(), term.hashed())),
+            ..self
+        }
+    }
+
+    /// Which entries of a file may be wanted. None if any may be.
+    fn positions(&self, file: &JournalFile) -> Option<Vec<usize>> {
+        let (index, term) = self.index.as_ref()?;
+        index.positions(file, *term)
+    }
+
     /// A sentence for each file that was skipped because no member has it.
     pub fn lost(&self) -> &[String] {
         &self.lost
@@ -144,7 +163,13 @@ impl Reader {
         let until = Timestamp(self.times.end().0.saturating_add(slack));
         let files = state.journal_files(self.stream);
         let mut files = files.filter(|it| {
-            it.last >= from && it.first <= to && it.last_at >= since && it.first_at <= until
+            it.last >= from
+                && it.first <= to
+                && it.last_at >= since
+                && it.first_at <= until
+                && self
+                    .positions(it)
+                    .is_none_or(|positions| !positions.is_empty())
         });
         let tail = |start: u64| -> Vec<Arc<TailEntry>> {
             let entries = state.tail(self.stream, start).take(STEP);
@@ -179,13 +204,21 @@ impl Reader {
 
     async fn load_file(&mut self, file: &JournalFile) -> Result<(), Problem> {
         if let Some(packed) = files::anywhere(&self.cluster, file).await? {
-            let entries = in_turn(move || journal_file::unpack(&packed))
+            let positions = self.positions(file);
+            let count = positions
+                .as_ref()
+                .and_then(|all| all.last())
+                .map_or(usize::MAX, |last| last + 1);
+            let entries = in_turn(move || journal_file::unpack_first(&packed, count))
                 .await?
                 .map_err(damaged)?;
-            let wanted = (file.first..)
-                .zip(entries)
-                .filter(|(number, _)| self.numbers.contains(number));
-            self.loaded = wanted.map(|(_, stored)| stored).collect();
+            let positions = positions.unwrap_or_else(|| (0..entries.len()).collect());
+            let wanted = positions
+                .into_iter()
+                .filter(|position| self.numbers.contains(&(file.first + *position as u64)));
+            self.loaded = wanted
+                .filter_map(|position| entries.get(position).cloned())
+                .collect();
             if !self.is_forward {
                 self.loaded.make_contiguous().reverse();
             }

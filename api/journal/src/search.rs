@@ -7,6 +7,7 @@ use muster_types::Problem;
 use muster_types::query::Order;
 
 use super::RECORD;
+use super::index::{IndexTerm, KeyIndex};
 use super::reader::{Found, Reader};
 
 /// Which entries are wanted. All that is set must match.
@@ -131,11 +132,21 @@ pub struct Search {
 
 impl Search {
     /// Begins at the start, or at what [`Search::place`] returned.
-    pub fn new(cluster: &Cluster, filter: Filter, order: Order, place: Option<Place>) -> Self {
+    pub fn new(
+        cluster: &Cluster,
+        index: &KeyIndex,
+        filter: Filter,
+        order: Order,
+        place: Option<Place>,
+    ) -> Self {
         let lane = |stream: Stream, from: Option<u64>| {
             let reader = match order {
                 Order::Newest => Reader::backward(cluster, stream, from.unwrap_or(u64::MAX)),
                 Order::Oldest => Reader::forward(cluster, stream, from.unwrap_or(1)),
+            };
+            let reader = match &filter.key {
+                Some(key) => reader.about(index, IndexTerm::Key(key)),
+                None => reader,
             };
             let is_of_done = stream != Stream::Refusals;
             // What was not done may be stored under other words.

@@ -1,5 +1,6 @@
 //! The one JSON form of an entry, for the API, exports, syslog and webhooks.
 
+use muster_input::secrets;
 use muster_site::{view, visible};
 use muster_storage::State;
 use muster_storage::access::{Rights, Scope, Target};
@@ -77,8 +78,7 @@ fn shown_act(
         Some(Subject::Object(object)) => {
             let version = |object: &Object| {
                 let mut fields = view::version_fields(state, object, entry.revision);
-                // The record is copied to other systems.
-                visible::hide_webhook_path(object, &mut fields);
+                visible::hide_secrets(Some(object), &mut fields);
                 visible::object(rights, state, object, fields)
             };
             let after = version(object);
@@ -96,6 +96,7 @@ fn shown_act(
         }
         Some(subject) => {
             let mut whole = view::subject(state, subject, entry.revision, entry.at);
+            visible::hide_secrets(None, &mut whole);
             if let Some(fields) = whole.as_object_mut().filter(|_| !params.is_empty()) {
                 fields.insert("params".to_owned(), params.clone().into());
             }
@@ -108,9 +109,9 @@ fn shown_act(
         origin: act.origin.as_ref().filter(|_| audits).map(Into::into),
         action: act.action.clone(),
         kind: act.kind.clone(),
-        key: bearer::masked(act.key.clone()),
+        key: secrets::hidden_text(&act.key),
         outcome: act.outcome.into(),
-        detail: bearer::masked(act.detail.clone()) + &in_detail(&params),
+        detail: secrets::hidden_text(&act.detail) + &in_detail(&params),
         count: act.count,
         object: object.map(masked).map(Fields),
         changes,
@@ -121,10 +122,11 @@ fn shown_act(
 /// The params of an order, without those that have been secrets since.
 fn params(state: &State, entry: &JournalEntry, act: &Act) -> Map<String, Value> {
     let shown = act.params.iter().map(|(name, value)| {
-        let value = match state.is_secret_since(name, entry.revision) {
+        let mut value = match state.is_secret_since(name, entry.revision) {
             true => Value::from(HIDDEN),
             false => masked(value.clone()),
         };
+        secrets::hide_inside(name, &mut value);
         (name.clone(), value)
     });
     shown.collect()
@@ -143,7 +145,7 @@ fn in_detail(params: &Map<String, Value>) -> String {
     format!(", with {kept}")
 }
 
-/// A value without the tokens in its texts. Somebody may have put one into a description or a plain param.
+/// A value without tokens, also in the names of its fields and in its key. An export has to keep those.
 fn masked(value: Value) -> Value {
     match value {
         Value::String(text) => Value::String(bearer::masked(text)),

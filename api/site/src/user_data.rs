@@ -6,7 +6,7 @@ mod encoding;
 mod multipart;
 mod part;
 
-use muster_input::read::{self, Fault};
+use muster_input::read::{self, Fault, Room};
 use serde_json::Value;
 
 /// User data as a machine can read it.
@@ -47,8 +47,14 @@ impl UserData {
     pub fn read(given: &str, limit: usize) -> Result<Self, UserDataError> {
         let text = encoding::unpack(given, limit)?;
         let start = multipart::without_envelope(text.trim_start());
+        if start.is_empty() {
+            let warnings = vec!["it is empty, so the OS gets none; check the file".to_owned()];
+            return Ok(Self { text, warnings });
+        }
+        // One limit for all parts, or each could expand its aliases up to it.
+        let room = &Room::new(read::SMALL_ROOM);
         if multipart::is_mime(start) {
-            return multipart::read(start);
+            return multipart::read(start, room);
         }
         if start.starts_with('{') && start.contains("\"ignition\"") {
             check_ignition(&text)?;
@@ -57,7 +63,7 @@ impl UserData {
         if is_talos(&text) {
             check_yaml(&text)?;
         }
-        Ok(part::read(&text, part::type_of(&text))?)
+        Ok(part::read(&text, part::type_of(&text), room)?)
     }
 
     fn unchanged(text: &str) -> Self {

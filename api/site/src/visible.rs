@@ -11,6 +11,7 @@ pub use events::{
     OF_PROFILE, act, change, is_before_claim, machine_of, machine_of_object, scopes_of, subject,
 };
 
+use muster_input::secrets;
 use muster_storage::State;
 use muster_storage::access::{Rights, Scope, Target, Verb};
 use muster_storage::journal::LeasePeriod;
@@ -184,4 +185,16 @@ fn machine(state: &State, uuid: Uuid) -> Target<'_> {
     state
         .machine_with_uuid(uuid)
         .map_or_else(|| Target::all(Scope::MACHINES), Target::machine)
+}
+
+/// Hides the secrets in what an event or an audit entry shows. These are copied to other systems.
+pub fn hide_secrets(object: Option<&Object>, shown: &mut Value) {
+    match (object, shown) {
+        (Some(webhook @ Object::Webhook(_)), shown) => {
+            hide_webhook_path(webhook, shown);
+            secrets::hide_inside("", shown);
+        }
+        (Some(object), Value::Object(fields)) => secrets::hide(object.kind(), fields),
+        (_, shown) => secrets::hide_inside("", shown),
+    }
 }

@@ -243,7 +243,13 @@ async fn list(
     let shown = [cursor.as_ref().map(|it| &it.proof[..]), again.as_deref()];
     let [proof, again] = record_once(&app, act, through, shown).await?;
 
-    let mut search = Search::new(&app.cluster, filter, asked.order, cursor.map(|it| it.place));
+    let mut search = Search::new(
+        &app.cluster,
+        &app.audit_index,
+        filter,
+        asked.order,
+        cursor.map(|it| it.place),
+    );
     let limit = asked.limit.unwrap_or(PAGE_DEFAULT).clamp(1, PAGE_MAX);
     let (mut items, mut octets, mut next) = (Vec::new(), 0, None);
     while let Some(found) = search.peek().await? {

@@ -43,7 +43,7 @@ async fn list(
     let rights = &access.rights;
     let limit = page.limit.unwrap_or(PAGE_DEFAULT).clamp(1, PAGE_MAX);
     let revision = app.cluster.read(muster_storage::State::revision);
-    let (newest, mut versions) = Versions::of(&app.cluster, rights, kind, &key).await?;
+    let (newest, mut versions) = Versions::of(&app, rights, kind, &key).await?;
     if let Some(cursor) = &page.after {
         versions.continue_after(cursor)?;
     }
@@ -85,7 +85,10 @@ fn shown(
         return None;
     }
     let readable = |object: &Object| {
-        let fields = view::version_fields(state, object, version.revision);
+        let mut fields = view::version_fields(state, object, version.revision);
+        if let Some(fields) = fields.as_object_mut() {
+            muster_input::secrets::hide(object.kind(), fields);
+        }
         let then = visible::object(rights, state, object, fields)?;
         visible::object(rights, state, newest, then).map(Fields)
     };

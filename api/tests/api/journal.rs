@@ -1,6 +1,7 @@
 //! The journal: how it is sealed, trimmed, searched and verified.
 
 mod chain;
+mod index;
 mod search;
 
 use std::time::Duration;

@@ -519,3 +519,26 @@ async fn dangling_references_mark_the_object_and_nothing_else() {
     assert_eq!(code, "in_use");
     assert!(detail.contains("machine `m1`"), "{detail}");
 }
+
+#[tokio::test]
+async fn a_put_keeps_the_fields_of_which_the_schema_says_so() {
+    let api = Api::new().await;
+    let bare = json!({"cidr": "10.77.0.0/24"});
+    let full = json!({"cidr": "10.77.0.0/24", "next_server": "10.77.0.2", "boot_file": "a.efi"});
+    api.put("/api/v1/subnets/lab", &full).await.expect(201);
+    let stored = api
+        .put("/api/v1/subnets/lab", &bare)
+        .await
+        .expect(200)
+        .json();
+    let schema = json!(muster_storage::model::ObjectKind::Subnet.schema());
+    for (field, is_kept) in [("next_server", false), ("boot_file", true)] {
+        assert_eq!(stored[field] == full[field], is_kept, "{field}");
+        let description = schema["properties"][field]["description"].as_str().unwrap();
+        assert_eq!(
+            description.contains("A PUT that leaves this out keeps it"),
+            is_kept,
+            "{field}"
+        );
+    }
+}

@@ -177,3 +177,19 @@ async fn a_claim_warns_of_user_data_that_will_not_be_used() {
         assert_eq!(text.contains("its first `user-data`"), !is_first, "{text}");
     }
 }
+
+#[tokio::test]
+async fn the_limit_on_aliases_holds_for_all_parts_together() {
+    let api = site(1).await;
+    let mut part = "#cloud-config\na0: &a0 x\n".to_owned();
+    for level in 1..=5 {
+        let aliases = vec![format!("*a{}", level - 1); 8].join(", ");
+        part += &format!("a{level}: &a{level} [{aliases}]\n");
+    }
+    let many = order(&multipart(&[part.as_str(); 20]));
+    let (_, detail) = api.post("/api/v1/claims", &many).await.problem(422);
+    assert!(detail.contains("MiB of memory"), "{detail}");
+    api.post("/api/v1/claims", &order(&multipart(&[&part])))
+        .await
+        .expect(200);
+}

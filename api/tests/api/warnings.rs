@@ -217,3 +217,28 @@ async fn a_job_gives_the_warnings_of_its_install() {
     let warnings = job["warnings"].to_string();
     assert!(warnings.contains("the keys are exposed"), "{job}");
 }
+
+#[tokio::test]
+async fn a_literal_star_in_a_class_and_a_bios_password_get_warnings() {
+    let api = Api::new().await;
+    let subnet = |pattern| json!({"kind": "subnet", "name": "s", "cidr": "10.77.0.0/24", "classes": [{"name": "c", "match": {"vendor_classes": [pattern]}}]});
+    let profile =
+        |settings| json!({"kind": "profile", "name": "p", "params": {"bios-settings": settings}});
+    for (doubtful, fine, warning) in [
+        (
+            subnet("*Arch:00007*"),
+            subnet("PXEClient*"),
+            "`*` is a wildcard only at the end",
+        ),
+        (
+            profile(json!({"AdminPassword": "x"})),
+            profile(json!({"PasswordStatus": "Locked"})),
+            "is stored unencrypted",
+        ),
+    ] {
+        for (object, warns) in [(doubtful, true), (fine, false)] {
+            let answer = api.apply(&json!([object])).await.expect(200).text;
+            assert_eq!(answer.contains(warning), warns, "{answer}");
+        }
+    }
+}

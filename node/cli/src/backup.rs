@@ -121,7 +121,7 @@ pub fn check_sums(file: &Path) -> io::Result<Value> {
 
 fn passphrase(file: Option<&Path>) -> Result<String, Error> {
     let file = file.ok_or_else(|| Error::Usage("give --passphrase-file".to_owned()))?;
-    files::secret(file)
+    crate::file_text::passphrase(file)
 }
 
 /// A temporary file beside the final one. It is removed unless it is kept.

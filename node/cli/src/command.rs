@@ -89,7 +89,14 @@ pub enum Command {
     /// Show what `muster apply` would change.
     ///
     /// The exit code is 0 without changes, 1 with changes, and 2 or more after an error.
-    Diff(SiteOptions),
+    Diff {
+        /// The files to compare.
+        #[command(flatten)]
+        site: SiteOptions,
+        /// Hide secrets in plain texts with `-o json` and `-o yaml` too, as an export does.
+        #[arg(long)]
+        hide_secrets: bool,
+    },
     /// Write all objects to files that `muster apply` takes, also on an empty cluster.
     ///
     /// The files have no secrets, UUIDs, revisions or dates, and no bytes of artifacts.

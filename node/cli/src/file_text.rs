@@ -34,9 +34,43 @@ pub fn unreadable(path: &Path, source: io::Error) -> Error {
     file::Error::Unreadable { name, source }.into()
 }
 
-/// A password from a file or standard input, without the line end.
+/// A password from a file or standard input, without the line end and without blank lines around it.
 pub fn secret(path: &Path) -> Result<String, Error> {
+    Ok(without_blank_lines(&exact_secret(path)?).to_owned())
+}
+
+/// The passphrase of backups. Blank lines stay a part of it, or backups that were made with this file would not open.
+pub fn passphrase(path: &Path) -> Result<String, Error> {
+    let passphrase = exact_secret(path)?;
+    if without_blank_lines(&passphrase) != passphrase {
+        eprintln!(
+            "muster: warning: {} has a blank line, which counts as a part of the passphrase; keep this file for its backups, and use one with a single line for new ones",
+            name(path)
+        );
+    }
+    Ok(passphrase)
+}
+
+/// All but the line ends at the end, as 0.6.0 reads a password.
+pub fn exact_secret(path: &Path) -> Result<String, Error> {
     Ok(text(path)?.trim_end_matches(['\r', '\n']).to_owned())
+}
+
+/// Spaces on the line of the password stay.
+pub fn without_blank_lines(mut text: &str) -> &str {
+    while let Some((rest, "")) = text
+        .rsplit_once(['\r', '\n'])
+        .map(|(rest, last)| (rest, last.trim()))
+    {
+        text = rest;
+    }
+    while let Some(("", rest)) = text
+        .split_once(['\r', '\n'])
+        .map(|(first, rest)| (first.trim(), rest))
+    {
+        text = rest;
+    }
+    text
 }
 
 /// A text from a file or standard input.

@@ -76,7 +76,7 @@ pub struct RestoreOptions {
 impl RestoreOptions {
     /// Reads the passphrase.
     pub fn passphrase(&self) -> Result<String, Error> {
-        crate::file_text::secret(&self.passphrase_file)
+        crate::file_text::passphrase(&self.passphrase_file)
     }
 }
 

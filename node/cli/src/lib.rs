@@ -80,7 +80,7 @@ use connection::Connection;
 pub use context::Context;
 use context::runtime;
 pub use error::Error;
-pub use file_text::secret as read_secret;
+pub use file_text::{exact_secret as read_secret, without_blank_lines};
 use hints::Hints;
 use host::Host;
 pub use output::Printer;
@@ -103,7 +103,7 @@ pub fn main(host: Option<&'static dyn Host>) -> ExitCode {
         },
         hints,
     ) = Cli::read();
-    let is_diff = matches!(command, Command::Diff(_) | Command::Dhcp(_));
+    let is_diff = matches!(command, Command::Diff { .. } | Command::Dhcp(_));
     let printer = Printer::new(connection.output);
     let result = match (command, host) {
         (Command::Host(command), Some(host)) => host.run(printer, &connection.data_dir, command),
@@ -220,10 +220,12 @@ async fn online(context: &Context, command: Command) -> Result<(), Error> {
         Command::Apply(options) => resource::apply_bundle(context, &options).await,
         Command::Export { dir } => resource::export(context, dir.as_deref()).await,
         Command::Sets(verb) => sets::run(context, verb).await,
-        Command::Diff(site) => match resource::compare(context, site).await? {
-            true => Err(Error::Differs),
-            false => Ok(()),
-        },
+        Command::Diff { site, hide_secrets } => {
+            match resource::compare(context, site, hide_secrets).await? {
+                true => Err(Error::Differs),
+                false => Ok(()),
+            }
+        }
         Command::Render {
             machine,
             template,

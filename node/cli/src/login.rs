@@ -16,9 +16,10 @@ use serde_json::json;
 
 use super::duration::duration;
 use super::output::Printer;
-use super::{Connection, Error, confirm, files};
+use super::{Connection, Error, confirm};
 use crate::connection::choice::warn_if_overridden;
 use crate::context_store::{Contexts, Site, Store, check_name};
+use crate::file_text::{exact_secret, without_blank_lines};
 use crate::trust::authority::{Authority, Fingerprint};
 use crate::trust::{self, Contact};
 use endpoints::endpoint;
@@ -182,10 +183,40 @@ fn destination(
     }
 }
 
-/// Reads the password from its file, or asks for it if there are no credentials.
-fn complete_credentials(connection: &mut Connection, options: &LoginOptions) -> Result<(), Error> {
-    let password = match &options.password_file {
-        Some(file) => files::secret(file)?,
+/// Logs in with a password or a token.
+async fn with_credentials(
+    contact: &Contact,
+    authority: Option<&Authority>,
+    connection: &mut Connection,
+    options: &LoginOptions,
+) -> Result<(Client, Grant), Error> {
+    let attempt = async |connection: &Connection| {
+        let client = contact.client(authority, connection.credentials())?;
+        let grant = exchange(&client, connection, options.ttl).await?;
+        Ok((client, grant))
+    };
+    let in_file = options
+        .password_file
+        .as_deref()
+        .map(exact_secret)
+        .transpose()?;
+    complete_credentials(connection, in_file.as_deref())?;
+    match attempt(connection).await {
+        // 0.6.0 made the blank lines of a file a part of the password that it set.
+        Err(Error::Api(ClientError::Problem { status: 401, .. }))
+            if in_file.is_some() && in_file != connection.password =>
+        {
+            connection.password = in_file;
+            attempt(connection).await
+        }
+        result => result,
+    }
+}
+
+/// Takes the password from the text of its file, or asks for it if there are no credentials.
+fn complete_credentials(connection: &mut Connection, in_file: Option<&str>) -> Result<(), Error> {
+    let password = match in_file {
+        Some(text) => without_blank_lines(text).to_owned(),
         None if connection.credentials().is_some() => return Ok(()),
         None => {
             let prompt = format!("Password for {}: ", connection.username);
@@ -240,9 +271,7 @@ async fn log_in(
         (client, grant, Some(offer.name))
     } else {
         connection.username = connection.user_at(last).to_owned();
-        complete_credentials(connection, options)?;
-        let client = contact.client(authority, connection.credentials())?;
-        let grant = exchange(&client, connection, options.ttl).await?;
+        let (client, grant) = with_credentials(contact, authority, connection, options).await?;
         (client, grant, None)
     };
     Ok(Site {

@@ -169,34 +169,16 @@ pub fn mac(text: &str, place: &Place, report: &mut Report) -> Option<Mac> {
 
 /// Whether a value is or contains a secret, by its name or by its form.
 pub fn is_secret(name: &str, value: &Value) -> bool {
-    let name = name.to_lowercase();
-    let last = name
-        .rsplit(|c: char| !c.is_ascii_alphanumeric())
-        .next()
-        .unwrap_or_default();
-    let is_named = ["passw", "passphrase", "secret", "crypted", "private"]
-        .iter()
-        .any(|it| name.contains(it))
-        || [
-            "pass",
-            "pw",
-            "pwd",
-            "rootpw",
-            "token",
-            "key",
-            "apikey",
-            "activationkey",
-        ]
-        .contains(&last);
+    let is_named = muster_input::secrets::names::is_likely_secret(name);
     match value {
         Value::String(text) => {
             is_named && !text.is_empty() || HASH.as_ref().is_some_and(|it| it.is_match(text))
         }
         Value::Number(_) => is_named,
-        Value::Array(items) => items.iter().any(|it| is_secret(&name, it)),
+        Value::Array(items) => items.iter().any(|it| is_secret(name, it)),
         Value::Object(fields) => fields
             .iter()
-            .any(|(inner, it)| is_secret(inner, it) || is_named && is_secret(&name, it)),
+            .any(|(inner, it)| is_secret(inner, it) || is_named && is_secret(name, it)),
         Value::Null | Value::Bool(_) => false,
     }
 }

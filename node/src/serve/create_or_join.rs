@@ -139,7 +139,7 @@ async fn first_password(data_dir: &Path, options: &ServeOptions) -> Result<Strin
         Some(path) => {
             let text = std::fs::read_to_string(path)
                 .map_err(system(format!("cannot read {}", path.display())))?;
-            text.trim_end_matches(['\r', '\n']).to_owned()
+            muster_cli::without_blank_lines(&text).to_owned()
         }
         None => {
             let password = random::random_secret().map_err(failed)?;

@@ -142,7 +142,7 @@ fn what_an_object_lacks_is_told_once() {
 }
 
 /// All that is in an archive, by path.
-fn unpacked(file: &Path) -> Vec<(String, String)> {
+pub fn unpacked(file: &Path) -> Vec<(String, String)> {
     let mut archive = tar::Archive::new(GzDecoder::new(File::open(file).unwrap()));
     let entries = archive.entries().unwrap();
     entries

@@ -14,13 +14,24 @@ use crate::roles::by;
 use crate::site_files::logged_in;
 
 /// Is in every secret of these tests.
-const MARK: &str = "hush";
+pub const MARK: &str = "hush";
 
 /// Webhooks are not called on loopback, and nothing listens on this port.
 const NOWHERE: &str = "https://localhost:9";
 
+/// Texts with a credential in them.
+const FORMS: [&str; 7] = [
+    "http://ana:SECRET@proxy.example.org:3128",
+    "see https://SECRET@git.example.org/site.git",
+    "https://ci.example.org/run?ref=main&token=SECRET",
+    "'https://hooks.slack.com/services/T1/B2/SECRET'",
+    "MUSTER_TOKEN=mst_SECRET",
+    "https://store.example.org/i.raw?sig=SECRET",
+    "http://bob:pa/SECRET@mirror.example.org/",
+];
+
 /// Makes the objects of a site from a seed.
-struct Generator(StdRng);
+pub struct Generator(StdRng);
 
 impl Generator {
     fn secret(&mut self) -> String {
@@ -29,14 +40,7 @@ impl Generator {
 
     /// A text with a credential in it.
     fn text(&mut self) -> String {
-        let forms = [
-            "http://ana:SECRET@proxy.example.org:3128",
-            "see https://SECRET@git.example.org/site.git",
-            "https://ci.example.org/run?ref=main&token=SECRET",
-            "'https://hooks.slack.com/services/T1/B2/SECRET'",
-            "MUSTER_TOKEN=mst_SECRET",
-        ];
-        let form = forms.choose(&mut self.0).unwrap();
+        let form = FORMS.choose(&mut self.0).unwrap();
         form.replace("SECRET", &self.secret())
     }
 
@@ -84,7 +88,9 @@ impl Generator {
                 {"name": "proxy", "default": [self.text()]},
             ]),
             ObjectKind::Profile => {
-                json!([{"name": "p", "params": {"pin": self.secret(), "deep": {"a": [self.text()]}}}])
+                let texts = FORMS.map(|form| form.replace("SECRET", &self.secret()));
+                json!([{"name": "p", "params": {"pin": self.secret(), "deep": {"a": texts},
+                    "bios-settings": {"AdminPassword": self.secret(), "SysPwd": self.secret(), "BootMode": "Uefi"}}}])
             }
             ObjectKind::Template => {
                 json!([{"name": "t", "contents": format!("a\n{}\nb\n", self.text())}])
@@ -137,7 +143,7 @@ impl Generator {
         }
     }
 
-    fn site(seed: u64) -> Vec<Value> {
+    pub fn site(seed: u64) -> Vec<Value> {
         let mut generator = Self(StdRng::seed_from_u64(seed));
         let mut site = Vec::new();
         for kind in ObjectKind::ALL {
@@ -156,7 +162,7 @@ impl Generator {
 const ROLES: [&str; 5] = ["reader", "viewer", "tenant", "team", "fields"];
 
 /// What a command prints on standard output.
-fn printed(user: &Workstation, line: &str) -> String {
+pub fn printed(user: &Workstation, line: &str) -> String {
     let output = user.command(line).output().unwrap();
     let said = crate::process::said(&output);
     assert!(output.status.success(), "{line}: {said}");
@@ -164,7 +170,7 @@ fn printed(user: &Workstation, line: &str) -> String {
 }
 
 /// Applies a file that must change nothing, and returns the kinds in it.
-fn apply_unchanged(user: &Workstation, who: &str, file: &str, case: &str) -> BTreeSet<String> {
+pub fn apply_unchanged(user: &Workstation, who: &str, file: &str, case: &str) -> BTreeSet<String> {
     let results = printed(user, &format!("{who} apply -f {file}"));
     let rows = results.lines().skip(1);
     let kinds = rows.map(|row| {
@@ -174,7 +180,7 @@ fn apply_unchanged(user: &Workstation, who: &str, file: &str, case: &str) -> BTr
     kinds.collect()
 }
 
-fn apply(user: &Workstation, objects: &[Value]) {
+pub fn apply(user: &Workstation, objects: &[Value]) {
     fs::write(user.path("site.json"), json!(objects).to_string()).unwrap();
     user.done("apply -f site.json");
 }
@@ -325,7 +331,27 @@ fn built_in_content_is_exported_whole() {
     user.done(&site.login);
     user.done("content install debian-13 kubernetes");
     let exported = printed(&user, "export -o json");
-    let is_hidden = muster_input::credentials::has_hidden_part;
+    let is_hidden = muster_input::secrets::has_hidden_part;
     assert!(exported.contains("kubeadm"));
-    assert!(!is_hidden(&serde_json::from_str(&exported).unwrap()));
+    assert!(!is_hidden("", &serde_json::from_str(&exported).unwrap()));
+}
+
+#[test]
+fn the_variables_of_a_script_reach_another_cluster() {
+    let user = Workstation::new();
+    let sites = ["a", "b"].map(|name| user.site(name));
+    user.done(&sites[0].login);
+    let script = "curl https://ci/?token=$tok\ncurl https://$user:$pass@host/\n";
+    apply(
+        &user,
+        &[
+            json!({"kind": "task", "name": "t", "script": script}),
+            json!({"kind": "template", "name": "t", "contents": script}),
+        ],
+    );
+    user.done("machines delete a-1");
+    user.done("export out");
+    user.done(&sites[1].login);
+    user.done("apply -f out");
+    apply_unchanged(&user, "", "site.json", "the original");
 }

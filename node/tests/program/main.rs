@@ -2,6 +2,7 @@
 
 #![allow(clippy::unwrap_used, clippy::expect_used, missing_docs)]
 
+mod planted_secrets;
 mod process;
 
 mod agents;
@@ -9,6 +10,7 @@ mod ansible;
 mod apply;
 mod audit;
 mod backup;
+mod blank_files;
 mod certificates;
 mod claims;
 mod completion;

@@ -83,7 +83,7 @@ fn unknown_fields_are_tolerated_in_answers_and_kept_but_refused_in_files() {
         operator.done(command);
     }
     assert!(said(&operator.run(&["status"])).contains("10.77.0.0/24"));
-    let exported: Vec<Value> = serde_json::from_str(&operator.done(&["export"])).unwrap();
+    let exported: Vec<Value> = serde_json::from_slice(&operator.run(&["export"]).stdout).unwrap();
     let subnet = exported
         .iter()
         .find(|object| object["kind"] == "subnet")

@@ -12,6 +12,7 @@ mod yaml;
 
 pub use json::{json, json_within};
 pub use node::{Content, Field, Node};
+pub use room::Room;
 pub use text::{GZIP_MAGIC, text};
 
 /// Deepest nesting of lists and maps.
@@ -56,6 +57,11 @@ pub fn documents(bytes: &[u8]) -> Result<Vec<Node>, Vec<Fault>> {
 /// # Errors
 /// Also fails if they need more.
 pub fn documents_within(bytes: &[u8], room: usize) -> Result<Vec<Node>, Vec<Fault>> {
+    documents_sharing(bytes, &Room::new(room))
+}
+
+/// As [`documents_within`], for one of several YAML texts that have one limit.
+pub fn documents_sharing(bytes: &[u8], room: &Room) -> Result<Vec<Node>, Vec<Fault>> {
     match all_within(bytes, room) {
         (found, faults) if faults.is_empty() => Ok(found),
         (_, faults) => Err(faults),
@@ -64,10 +70,10 @@ pub fn documents_within(bytes: &[u8], room: usize) -> Result<Vec<Node>, Vec<Faul
 
 /// As [`documents`], but returns the readable documents together with the problems.
 pub fn all(bytes: &[u8]) -> (Vec<Node>, Vec<Fault>) {
-    all_within(bytes, usize::MAX)
+    all_within(bytes, &Room::new(usize::MAX))
 }
 
-fn all_within(bytes: &[u8], room: usize) -> (Vec<Node>, Vec<Fault>) {
+fn all_within(bytes: &[u8], room: &Room) -> (Vec<Node>, Vec<Fault>) {
     let text = match text(bytes) {
         Ok(text) => text,
         Err(fault) => return (Vec::new(), vec![fault]),
@@ -86,7 +92,7 @@ fn all_within(bytes: &[u8], room: usize) -> (Vec<Node>, Vec<Fault>) {
     // Separate documents exist only in YAML, even if the first one looks like JSON.
     let has_documents = || text.lines().any(|line| line.starts_with("---"));
     let is_json = inside.starts_with('"') && !has_documents();
-    match json::documents(&json, room) {
+    match json::documents(&json, room.left.get()) {
         Ok(all) => all,
         // YAML would join the lines of the string.
         Err(json::Unread::Torn(fault)) if is_json => (Vec::new(), vec![fault]),

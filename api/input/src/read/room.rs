@@ -6,13 +6,15 @@ use std::cell::Cell;
 pub(super) const VALUE_BYTES: usize = 128;
 pub(super) const MAP_BYTES: usize = 640;
 
-/// The memory that is left for a text.
-pub(super) struct Room {
+/// The memory that is left for a text, or for several together.
+#[derive(Clone)]
+pub struct Room {
     whole: usize,
-    left: Cell<usize>,
+    pub(super) left: Cell<usize>,
 }
 
 impl Room {
+    /// So many bytes.
     pub fn new(bytes: usize) -> Self {
         Self {
             whole: bytes,
@@ -21,7 +23,7 @@ impl Room {
     }
 
     /// Takes so many bytes, or says that they are not there.
-    pub fn take(&self, bytes: usize) -> Result<(), String> {
+    pub(super) fn take(&self, bytes: usize) -> Result<(), String> {
         let left = self.left.get().checked_sub(bytes).ok_or_else(|| {
             format!(
                 "there are so many values that they would take more than {} MiB of memory; send them in parts",

@@ -28,24 +28,29 @@ const MARKS: &[u8] = b",:?[]{}&*!\"'\n";
 
 /// Reads all documents. If the text is meant as JSON, a name without a value is an error, and so is a quote
 /// within an unquoted value: then the other quote is missing.
-pub(super) fn documents(text: &str, is_json: bool, room: usize) -> (Vec<Node>, Vec<Fault>) {
+pub(super) fn documents(text: &str, is_json: bool, room: &Room) -> (Vec<Node>, Vec<Fault>) {
     // Otherwise old line ends would be part of the values.
     let text = text.replace("\r\n", "\n").replace('\r', "\n");
     // The parser keeps all tokens between two brackets before it gives the first.
     let marks = text.bytes().filter(|octet| MARKS.contains(octet)).count();
-    if let Err(problem) = Room::new(room).take(marks * VALUE_BYTES) {
+    if let Err(problem) = room.clone().take(marks * VALUE_BYTES) {
         return (Vec::new(), vec![Fault::new(1, problem)]);
     }
+    let left = room.left.get();
     let (found, faults) = read(&text, is_json, room);
-    let whole = || surrogates::read(&text, |text| read(text, is_json, room));
+    let whole = || {
+        surrogates::read(&text, |text| {
+            room.left.set(left);
+            read(text, is_json, room)
+        })
+    };
     match faults.is_empty() {
         true => (found, faults),
         false => whole().map_or((found, faults), |found| (found, Vec::new())),
     }
 }
 
-fn read(text: &str, is_json: bool, room: usize) -> (Vec<Node>, Vec<Fault>) {
-    let room = Room::new(room);
+fn read(text: &str, is_json: bool, room: &Room) -> (Vec<Node>, Vec<Fault>) {
     let repeated = Room::new(REPEATED_MAX.max(text.len() * VALUE_BYTES));
     let (mut found, mut faults) = (Vec::new(), Vec::new());
     let mut rest = Cow::Borrowed(text);
@@ -57,7 +62,7 @@ fn read(text: &str, is_json: bool, room: usize) -> (Vec<Node>, Vec<Fault>) {
             at: 0,
             parser: Parser::new_from_str(&rest),
             named: HashMap::new(),
-            room: &room,
+            room,
             repeated: &repeated,
             ends: OnceCell::new(),
             faults: Vec::new(),

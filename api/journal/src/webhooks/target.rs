@@ -5,7 +5,6 @@ use muster_storage::event::Subject;
 use muster_storage::journal::{Receiver, Stream};
 use muster_storage::model::{ObjectKind, Syslog, Webhook};
 use muster_storage::{State, Timestamp};
-use muster_types::bearer;
 use muster_types::values::to_json;
 use serde_json::Value;
 
@@ -130,7 +129,9 @@ impl Target {
 fn data(rights: &Rights, state: &State, found: &Found) -> Option<Value> {
     let mut data = to_json(&crate::shown(rights, state, found)?);
     if let Some(Subject::Alert(alert)) = found.act().and_then(|act| act.subject.as_deref()) {
-        data["detail"] = bearer::masked(alerts::detail(&alert.trouble, &data["object"])).into();
+        data["detail"] =
+            muster_input::secrets::hidden_text(&alerts::detail(&alert.trouble, &data["object"]))
+                .into();
     }
     Some(data)
 }

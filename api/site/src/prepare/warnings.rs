@@ -4,9 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use muster_input::outdated_advice;
+use muster_input::secrets;
 use muster_storage::State;
 use muster_storage::access::{Rights, Target, Verb};
-use muster_storage::model::{LOCAL, Object, ObjectKind, Reference, Settings, Webhook};
+use muster_storage::model::{BIOS_PARAM, LOCAL, Object, ObjectKind, Reference, Settings, Webhook};
 use muster_types::fields;
 
 use super::param_typos::ParamTypos;
@@ -40,10 +41,32 @@ impl fmt::Display for Warning {
 /// Returns warnings about an object in `state`.
 type Rule = fn(&State, &Object) -> Vec<String>;
 
+/// It is not refused, because a task of the site may read it.
+fn bios_passwords(state: &State, object: &Object) -> Vec<String> {
+    let settings = match object {
+        Object::Param(param) if param.name == BIOS_PARAM => param.default.as_ref(),
+        _ => object
+            .params()
+            .and_then(|params| params.plain.get(BIOS_PARAM)),
+    };
+    let with_password = settings.filter(|settings| {
+        let mut shown = (*settings).clone();
+        secrets::hide_inside(BIOS_PARAM, &mut shown);
+        shown != **settings && !state.is_secure(BIOS_PARAM)
+    });
+    let warning = |_| {
+        format!(
+            "{BIOS_PARAM}: a password in it is stored unencrypted, and Muster sets no BIOS passwords; remove it, or move it into a secure param"
+        )
+    };
+    with_password.map(warning).into_iter().collect()
+}
+
 /// Rules that look at one object. To add a rule, add it here: then both writes and the doctor report what it
 /// finds.
 const RULES: &[Rule] = &[
     ratcheting::warnings,
+    bios_passwords,
     install_params::warnings,
     dhcp::warnings,
     steps::warnings,

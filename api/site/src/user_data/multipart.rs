@@ -3,7 +3,7 @@
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use mailparse::ParsedMail;
-use muster_input::read::Fault;
+use muster_input::read::{Fault, Room};
 
 use super::part::{self, CLOUD_CONFIG, SCRIPT};
 use super::{UserData, UserDataError, encoding};
@@ -27,7 +27,7 @@ pub fn without_envelope(text: &str) -> &str {
     }
 }
 
-pub fn read(text: &str) -> Result<UserData, UserDataError> {
+pub fn read(text: &str, room: &Room) -> Result<UserData, UserDataError> {
     let message = mailparse::parse_mail(text.as_bytes())?;
     let parts = Vec::from_iter(message.parts().filter(|part| part.subparts.is_empty()));
     if parts.len() > PARTS_MAX {
@@ -42,7 +42,7 @@ pub fn read(text: &str) -> Result<UserData, UserDataError> {
             return Err(UserDataError::NoParts);
         }
         let mut body = part.get_body_raw()?;
-        let checked = read_body(&part.ctype.mimetype, &body);
+        let checked = read_body(&part.ctype.mimetype, &body, room);
         if let Some(checked) = checked.map_err(|fault| UserDataError::Part(number, fault))? {
             for warning in checked.warnings {
                 data.warnings.push(format!("part {number}, {warning}"));
@@ -61,7 +61,7 @@ pub fn read(text: &str) -> Result<UserData, UserDataError> {
 }
 
 /// None for a part that is not text.
-fn read_body(declared: &str, body: &[u8]) -> Result<Option<UserData>, Fault> {
+fn read_body(declared: &str, body: &[u8], room: &Room) -> Result<Option<UserData>, Fault> {
     let text = match encoding::linux_text(body) {
         Ok(text) if declared.starts_with("text/") => text,
         Err(fault) if declared == CLOUD_CONFIG => return Err(fault),
@@ -73,7 +73,7 @@ fn read_body(declared: &str, body: &[u8]) -> Result<Option<UserData>, Fault> {
         PLAIN | SCRIPT => by_first_line,
         other => Some(other),
     };
-    let mut data = part::read(&text, used)?;
+    let mut data = part::read(&text, used, room)?;
     if used.is_none() && !text.trim().is_empty() {
         let warning =
             "line 1: cloud-init will not use this part; begin it with `#cloud-config` or `#!`";

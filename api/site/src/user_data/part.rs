@@ -1,6 +1,6 @@
 //! Checks one document for cloud-init: the whole user data, or one part of a MIME message.
 
-use muster_input::read::{self, Content, Fault, Field, Node};
+use muster_input::read::{self, Content, Fault, Field, Node, Room};
 use serde_json::Value;
 
 use super::UserData;
@@ -60,10 +60,10 @@ pub fn is_known(mime_type: &str) -> bool {
     OTHER_TYPES.contains(&mime_type) || FIRST_LINES.iter().any(|(_, known)| *known == mime_type)
 }
 
-pub fn read(text: &str, mime_type: Option<&str>) -> Result<UserData, Fault> {
+pub fn read(text: &str, mime_type: Option<&str>, room: &Room) -> Result<UserData, Fault> {
     let checked = match mime_type {
-        Some(CLOUD_CONFIG) => cloud_config(text),
-        Some(ARCHIVE | JSON_PATCH) => document(text).map(|_| UserData::unchanged(text)),
+        Some(CLOUD_CONFIG) => cloud_config(text, room),
+        Some(ARCHIVE | JSON_PATCH) => document(text, room).map(|_| UserData::unchanged(text)),
         _ => Ok(UserData::unchanged(text)),
     };
     let mut data = match checked {
@@ -94,8 +94,8 @@ fn is_tolerated(text: &str) -> bool {
         && serde_yaml_ng::from_str::<Value>(text).is_ok_and(|config| config.is_object())
 }
 
-fn cloud_config(text: &str) -> Result<UserData, Fault> {
-    let Some(root) = document(text)? else {
+fn cloud_config(text: &str, room: &Room) -> Result<UserData, Fault> {
+    let Some(root) = document(text, room)? else {
         return Ok(UserData::unchanged(text));
     };
     let Content::Map(fields) = root.content else {
@@ -117,7 +117,8 @@ fn cloud_config(text: &str) -> Result<UserData, Fault> {
     }
     warnings.extend(lockout_warning(&fields));
     let text = lines.join("\n");
-    document(&text)?;
+    // This costs no more than the first reading, which was counted.
+    document(&text, &Room::new(read::SMALL_ROOM))?;
     Ok(UserData { text, warnings })
 }
 
@@ -134,7 +135,7 @@ fn lockout_warning(fields: &[Field]) -> Option<String> {
 }
 
 /// The only YAML document of a text. None if it is empty.
-fn document(text: &str) -> Result<Option<Node>, Fault> {
+fn document(text: &str, room: &Room) -> Result<Option<Node>, Fault> {
     let is_forbidden = |letter: char| letter.is_control() && !letter.is_ascii_whitespace();
     if let Some(index) = text.lines().position(|line| line.contains(is_forbidden)) {
         return Err(fault(
@@ -142,7 +143,7 @@ fn document(text: &str) -> Result<Option<Node>, Fault> {
             "YAML cannot have control characters; remove them",
         ));
     }
-    let mut documents = match read::documents_within(text.as_bytes(), read::SMALL_ROOM) {
+    let mut documents = match read::documents_sharing(text.as_bytes(), room) {
         Ok(documents) => documents,
         Err(faults) => return faults.into_iter().next().map_or(Ok(None), Err),
     };

@@ -27,8 +27,9 @@ pub fn change(rights: &Rights, state: &State, change: &Change) -> Option<Event> 
     let mut shown = view::change(state, change);
     let object = &mut shown.object.as_mut()?.0;
     *object = event(rights, state, &change.subject, written, object.take())?;
-    if let Subject::Object(it) = &change.subject {
-        super::hide_webhook_path(it, object);
+    match &change.subject {
+        Subject::Object(stored) => super::hide_secrets(Some(stored), object),
+        _ => super::hide_secrets(None, object),
     }
     Some(shown)
 }

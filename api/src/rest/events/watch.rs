@@ -9,7 +9,7 @@ use axum::http::HeaderMap;
 use axum::response::sse::{Event, KeepAlive, Sse};
 use axum::response::{IntoResponse as _, Response};
 use futures::StreamExt as _;
-use muster_site::query::{Condition, Item, Order, Reader, Scan};
+use muster_site::query::{Condition, Item, Order, Reader, Scan, Selection};
 use muster_site::{query, visible};
 use muster_storage::access::{Rights, Scope, Target};
 use muster_storage::event::{Action, Subject};
@@ -66,7 +66,15 @@ async fn get(
     Params(asked): Params<WatchQuery>,
     headers: HeaderMap,
 ) -> Result<Response, Problem> {
-    let selector = selector(&access.rights, &app, &asked)?;
+    let selection = Selection {
+        rights: &access.rights,
+        cluster: &app.cluster,
+        resource: Resource::MACHINES,
+        text: asked.r#where.as_deref(),
+        label: asked.label.as_deref(),
+    };
+    let (condition, warning) = selection.for_read().await?;
+    let selector = selector(&access.rights, &app, condition, &asked)?;
     let kinds: BTreeSet<&str> = match &asked.kinds {
         Some(names) => names.split(',').map(event_kind).collect::<Result<_, _>>()?,
         None if selector.is_empty() => event_kinds().collect(),
@@ -86,6 +94,11 @@ async fn get(
     let resumed = events::resumed(&headers)?.or(asked.after);
     let (after, permit) = events::start(&app, resumed)?;
     let (client, events) = mpsc::channel(QUEUE_MAX);
+    if let Some(warning) = warning {
+        // A comment has one line, and the queue is still empty.
+        let comment = format!("warning: {}", warning.replace(char::is_control, " "));
+        let _ = client.try_send(Event::default().comment(comment));
+    }
     let mut watch = Watch {
         reader: Reader::new(&rights, &app.cluster, Resource::MACHINES, []),
         rights,
@@ -113,12 +126,12 @@ async fn get(
         .into_response())
 }
 
-fn selector(rights: &Rights, app: &App, asked: &WatchQuery) -> Result<Condition, Problem> {
-    let selector = Condition::selector(
-        Resource::MACHINES,
-        asked.r#where.as_deref(),
-        asked.label.as_deref(),
-    )?;
+fn selector(
+    rights: &Rights,
+    app: &App,
+    selector: Condition,
+    asked: &WatchQuery,
+) -> Result<Condition, Problem> {
     query::require(rights, Resource::MACHINES, selector.fields())?;
     let mut fields = selector.fields().into_iter();
     if let Some(field) =
@@ -281,7 +294,10 @@ impl Watch {
                         .rights(&self.app)
                         .ok()
                         .filter(|it| *it == self.rights)?;
-                    let whole = cluster.read(|state| reader.show(state, &item));
+                    let mut whole = cluster.read(|state| reader.show(state, &item));
+                    if let Item::Object(record) = &item {
+                        visible::hide_secrets(Some(&record.object), &mut whole);
+                    }
                     let (key, object) = match kind {
                         "install" => (whole["uuid"].clone(), &whole[fields::INSTALL]),
                         "lock" => (whole["uuid"].clone(), &whole[fields::LOCKED]),

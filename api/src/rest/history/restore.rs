@@ -40,7 +40,7 @@ pub async fn revert(
 ) -> Result<Encoded<Item>, Problem> {
     let Revert { to, secret } = body.read()?;
     let (cluster, rights) = (&app.cluster, &caller.access.rights);
-    let (newest, mut versions) = Versions::of(cluster, rights, kind, &key).await?;
+    let (newest, mut versions) = Versions::of(&app, rights, kind, &key).await?;
     let key = newest.object.key();
     let stored = || {
         let why = format!("{kind} `{key}` is deleted; first run `muster undelete {kind} {key}`");
@@ -98,7 +98,7 @@ pub async fn undelete(
     body: Document<Undelete>,
 ) -> Result<Encoded<Item>, Problem> {
     let Undelete { secret } = body.read()?;
-    let (newest, versions) = Versions::of(&app.cluster, &caller.access.rights, kind, &key).await?;
+    let (newest, versions) = Versions::of(&app, &caller.access.rights, kind, &key).await?;
     let key = newest.object.key();
     if let Some(lost) = versions.lost().first().filter(|_| !force.force) {
         let why = format!(

@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-use muster_journal::Reader;
+use muster_journal::{IndexTerm, Reader};
 use muster_raft::Cluster;
 use muster_storage::access::{Rights, Target};
 use muster_storage::event::Subject;
@@ -12,6 +12,7 @@ use muster_storage::{Feature, Mac, Revision, State, Timestamp};
 use muster_types::{Code, Problem};
 use uuid::Uuid;
 
+use crate::App;
 use crate::rest::lookup;
 
 pub const DELETED: &str = "deleted";
@@ -91,7 +92,7 @@ impl Version {
 
 /// The versions that are left to read.
 pub struct Versions<'a> {
-    cluster: &'a Cluster,
+    app: &'a App,
     kind: ObjectKind,
     /// The key of the next version. It changes where a machine was renamed.
     key: String,
@@ -108,13 +109,14 @@ impl<'a> Versions<'a> {
     /// The newest version of an object that exists or was deleted, and all of its versions. If the newest one may not
     /// be read, the object never existed.
     pub async fn of(
-        cluster: &'a Cluster,
+        app: &'a App,
         rights: &Rights,
         kind: ObjectKind,
         asked: &str,
     ) -> Result<(Version, Self), Problem> {
+        let cluster = &app.cluster;
         cluster.read(require_record)?;
-        let key = key_of(cluster, rights, kind, asked).await?;
+        let key = key_of(app, rights, kind, asked).await?;
         let (stored, (entry, _)) = cluster.read(|state| {
             (
                 state.object(kind, &key).cloned(),
@@ -129,9 +131,9 @@ impl<'a> Versions<'a> {
             entry,
         });
         let mut versions = Self {
-            cluster,
+            app,
             kind,
-            reader: reader(cluster, entry, kind, &key),
+            reader: reader(app, entry, kind, &key),
             key,
             implied: present.clone(),
             ready: VecDeque::new(),
@@ -169,7 +171,7 @@ impl<'a> Versions<'a> {
         })?;
         // A machine may have had another name at that entry, which only its newer versions can tell.
         if self.kind != ObjectKind::Machine {
-            self.reader = reader(self.cluster, entry, self.kind, &self.key);
+            self.reader = reader(self.app, entry, self.kind, &self.key);
             self.implied = None;
         }
         self.below = Revision(revision);
@@ -204,7 +206,7 @@ impl<'a> Versions<'a> {
             {
                 self.key = earlier.object.key();
                 self.lost.extend_from_slice(self.reader.lost());
-                self.reader = reader(self.cluster, earlier.entry, self.kind, &self.key);
+                self.reader = reader(self.app, earlier.entry, self.kind, &self.key);
             }
             let found = unrecorded.into_iter().chain(recorded);
             self.ready
@@ -229,13 +231,14 @@ pub fn require_record(state: &State) -> Result<(), Problem> {
 
 /// The key that a request means. A MAC or UUID that no machine has means the machine that was last deleted with it.
 async fn key_of(
-    cluster: &Cluster,
+    app: &App,
     rights: &Rights,
     kind: ObjectKind,
     asked: &str,
 ) -> Result<String, Problem> {
-    let present =
-        cluster.read(|state| Some(lookup::find(rights, state, kind, asked)?.object.key()));
+    let present = app
+        .cluster
+        .read(|state| Some(lookup::find(rights, state, kind, asked)?.object.key()));
     let (mac, uuid) = (asked.parse::<Mac>().ok(), asked.parse::<Uuid>().ok());
     if present.is_some() || kind != ObjectKind::Machine || (mac, uuid) == (None, None) {
         return Ok(present.unwrap_or_else(|| asked.to_owned()));
@@ -248,13 +251,16 @@ async fn key_of(
         }
         _ => false,
     };
-    let deleted = find(&mut reader(cluster, u64::MAX, kind, DELETED), is_meant).await?;
+    let mut deletions =
+        reader(app, u64::MAX, kind, DELETED).about(&app.audit_index, IndexTerm::Deletion(kind));
+    let deleted = find(&mut deletions, is_meant).await?;
     Ok(deleted.map_or_else(|| asked.to_owned(), |it| it.object.key()))
 }
 
-fn reader(cluster: &Cluster, from: u64, kind: ObjectKind, text: &str) -> Reader {
-    let reader = Reader::backward(cluster, Stream::Audit, from);
+fn reader(app: &App, from: u64, kind: ObjectKind, text: &str) -> Reader {
+    let reader = Reader::backward(&app.cluster, Stream::Audit, from);
     reader
+        .about(&app.audit_index, IndexTerm::Version(kind, text))
         .mentioning(text.as_bytes())
         .mentioning(kind.singular().as_bytes())
 }

@@ -330,7 +330,8 @@ mod long {
     #[ignore = "needs the lab"]
     fn a_long_record_takes_little_memory() -> Result<()> {
         let grown = memory_growth(5000, 5000)?;
-        ensure!(grown < 20.0, "memory grew by {grown:.1} MB");
+        // The index of keys has two numbers of four bytes for each entry.
+        ensure!(grown < 20.0 + 8.0, "memory grew by {grown:.1} MB");
         Ok(())
     }
 }

@@ -47,9 +47,16 @@ impl Given {
                 )));
             }
             (Some(value), _) => value,
-            (None, Some(file)) => files::text(&file)?
-                .trim_end_matches(['\r', '\n'])
-                .to_owned(),
+            (None, Some(file)) => {
+                let text = files::text(&file)?;
+                if text.trim().is_empty() {
+                    eprintln!(
+                        "muster: warning: {} is empty, so param `{name}` gets an empty value; `muster params unset` removes a param",
+                        files::name(&file)
+                    );
+                }
+                text.trim_end_matches(['\r', '\n']).to_owned()
+            }
             (None, None) => match ask()? {
                 secret if schema["format"] != "crypt" => secret,
                 hash if is_hash(hash.trim()) => {

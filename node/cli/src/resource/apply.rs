@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use clap::Args;
 use muster_client::{Call, Error as ClientError};
-use muster_input::credentials;
 use muster_model::{HIDDEN, SetName};
 use muster_types::apply::{APPLY, APPLY_SET, Applied, AppliedObject, Became, Bundle, Pruning};
 use muster_types::fields::PARTIAL;
@@ -80,7 +79,11 @@ pub async fn apply_bundle(context: &Context, options: &ApplyOptions) -> Result<(
 }
 
 /// `muster diff`: prints the changes. Returns whether there are any.
-pub async fn compare(context: &Context, site: SiteOptions) -> Result<bool, Error> {
+pub async fn compare(
+    context: &Context,
+    site: SiteOptions,
+    hide_secrets: bool,
+) -> Result<bool, Error> {
     let options = ApplyOptions {
         site,
         mode: Mode { dry_run: true },
@@ -97,7 +100,11 @@ pub async fn compare(context: &Context, site: SiteOptions) -> Result<bool, Error
     }
     items.retain(|item| item.result != Became::Unchanged && item.result != Became::Kept);
     let differs = !items.is_empty() || !missing.is_empty();
-    diff::print(context.printer, Sent::json_of(items)).map(|()| differs)
+    let mut changes = Sent::json_of(items);
+    if hide_secrets {
+        changes.iter_mut().for_each(diff::hide_secrets);
+    }
+    diff::print(context.printer, changes).map(|()| differs)
 }
 
 /// `muster RESOURCE apply`: as `muster apply` for objects of one kind, but prints the objects.
@@ -292,7 +299,7 @@ fn guarded(object: &Value) -> Value {
     let mut object = object.clone();
     let kind = object["kind"].as_str().and_then(|kind| kind.parse().ok());
     if let Some((kind, fields)) = kind.zip(object.as_object_mut())
-        && credentials::has_hidden(kind, fields)
+        && muster_input::secrets::has_hidden(kind, fields)
     {
         fields.entry(PARTIAL).or_insert(false.into());
     }

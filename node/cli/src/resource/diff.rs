@@ -1,7 +1,7 @@
 //! Prints what a write would change, line by line.
 
 use clap::builder::styling::Style;
-use muster_input::credentials;
+use muster_input::secrets;
 use muster_model::{HIDDEN, ObjectKind};
 use muster_types::fields::lookup;
 use muster_types::values::to_json;
@@ -31,7 +31,7 @@ pub fn print(printer: Printer, changes: Vec<Value>) -> Result<(), Error> {
 pub fn lines(item: &Difference) -> String {
     let name = format!("{} {}", item.kind, item.key);
     let Sides { before, after } = item.sides.clone().unwrap_or_default();
-    let [before, after] = &without_credentials(item, [to_json(&before), to_json(&after)]);
+    let [before, after] = &without_credentials(&item.kind, [to_json(&before), to_json(&after)]);
     let note = match item.result {
         Change::Created => " (created)",
         Change::Deleted => " (deleted)",
@@ -53,13 +53,26 @@ pub fn lines(item: &Difference) -> String {
     text
 }
 
+/// Hides in the JSON of a change what its [`lines`] hide.
+pub fn hide_secrets(change: &mut Value) {
+    const SIDES: [&str; 2] = ["before", "after"];
+    let kind = change["kind"].as_str().unwrap_or_default();
+    let hidden = without_credentials(kind, SIDES.map(|side| change[side].clone()));
+    secrets::hide_inside("", change);
+    for (side, hidden) in SIDES.into_iter().zip(hidden) {
+        if let Some(shown) = change.get_mut(side) {
+            *shown = hidden;
+        }
+    }
+}
+
 /// A diff often ends up in the log of a pipeline, so it shows no more than an export.
-fn without_credentials(item: &Difference, mut sides: [Value; 2]) -> [Value; 2] {
-    let Ok(kind) = item.kind.parse::<ObjectKind>() else {
+fn without_credentials(kind: &str, mut sides: [Value; 2]) -> [Value; 2] {
+    let Ok(kind) = kind.parse::<ObjectKind>() else {
         return sides;
     };
     for fields in sides.iter_mut().filter_map(Value::as_object_mut) {
-        credentials::hide(kind, fields);
+        secrets::hide(kind, fields);
     }
     // The URL of a chat stays its credential if the `format` of the webhook changes.
     if sides.iter().any(|side| side["url"] == HIDDEN) {

@@ -7,7 +7,7 @@ use std::path::Path;
 
 use muster_client::{Call, Error as ClientError};
 pub use muster_input::yaml::document;
-use muster_input::{PASSWORD_HASH, credentials};
+use muster_input::{PASSWORD_HASH, secrets};
 use muster_model::{Command, HIDDEN, LOCAL, ObjectKind, Role, User};
 use muster_types::access::WHOAMI;
 use muster_types::fields::{ADDED, BOOTENV_BY_JOB, CLAIM, INSTALL, LOCKED, OWNED_BY, PARTIAL};
@@ -238,7 +238,7 @@ fn portable(kind: ObjectKind, blank: &Map<String, Value>, object: Value) -> Map<
     }
     let empty = [Value::Null, json!([]), json!({})];
     fields.retain(|name, value| !(empty.contains(value) && blank.get(name) == Some(value)));
-    credentials::hide(kind, &mut fields);
+    secrets::hide(kind, &mut fields);
     fields
 }
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use muster_input::credentials;
+use muster_input::secrets;
 use muster_model::{HIDDEN, ObjectKind, User};
 use muster_types::fields::{CLAIM, LOCKED, PARTIAL};
 use serde_json::{Map, Value};
@@ -39,8 +39,9 @@ impl Omissions {
     pub fn count_exported(&mut self, object: &Map<String, Value>) {
         let has_password = object.get("robot") == Some(&Value::Bool(false));
         let maps = object.values().filter_map(Value::as_object);
-        let mut values = object.values().chain(maps.flat_map(Map::values));
-        self.with_secrets += usize::from(has_password || values.any(credentials::is_hidden));
+        let has_hidden =
+            |map: &Map<String, Value>| map.keys().any(|name| secrets::is_hidden(map, name));
+        self.with_secrets += usize::from(has_password || maps.chain([object]).any(has_hidden));
         self.partial += usize::from(object.contains_key(PARTIAL));
     }
 

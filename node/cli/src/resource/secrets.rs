@@ -4,7 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use muster_client::Error as ClientError;
-use muster_input::{credentials, secret_field};
+use muster_input::secret_field;
+use muster_input::secrets::is_hidden;
 use muster_model::{HIDDEN, ObjectKind, Sha256};
 use muster_types::ProblemReason;
 use serde_json::{Value, json};
@@ -97,7 +98,12 @@ pub async fn fill_in(
                 object
                     .pointer_mut(&parent)
                     .filter(|place| place.is_object())
-                    .filter(|place| is_absent || credentials::is_hidden(&place[name])),
+                    .filter(|place| {
+                        is_absent
+                            || place
+                                .as_object()
+                                .is_some_and(|fields| is_hidden(fields, name))
+                    }),
                 value,
             ) {
                 (None, _) => errors.push(at(&field, &unmarked)),

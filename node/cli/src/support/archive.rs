@@ -5,9 +5,9 @@ use std::io;
 
 use flate2::Compression;
 use flate2::write::GzEncoder;
+use muster_input::secrets::scrub;
 use serde_json::Value;
 
-use super::scrub;
 use crate::Error;
 
 /// An archive that is being written.

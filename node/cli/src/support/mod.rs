@@ -1,8 +1,7 @@
-//! `muster support bundle`: one file for people who help from elsewhere. [`scrub`] removes the
+//! `muster support bundle`: one file for people who help from elsewhere. The archive removes the
 //! secrets from everything that goes into it.
 
 mod archive;
-mod scrub;
 
 use std::path::PathBuf;
 use std::time::{SystemTime, UNIX_EPOCH};

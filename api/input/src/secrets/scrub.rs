@@ -1,30 +1,15 @@
-//! Removes secrets from the data of a support bundle. It finds them by the names of fields and by
-//! how they look, and removes too much rather than too little.
+//! Removes secrets from the data of a support bundle. Beyond what an export hides, it goes by the names of fields
+//! and by how values look, and removes too much rather than too little.
 
 use serde_json::Value;
+
+use super::names::may_be_secret;
 
 /// What replaces a secret.
 const SCRUBBED: &str = "<scrubbed>";
 
 /// What already stands in the place of a secret that is not shown.
 const HIDDEN: [&str; 4] = ["<secure>", "<sealed>", "<token>", SCRUBBED];
-
-/// Words in the names of secrets.
-const WORDS: [&str; 13] = [
-    "password",
-    "passwd",
-    "passphrase",
-    "secret",
-    "token",
-    "credential",
-    "authorization",
-    "private",
-    "sealed",
-    "rootpw",
-    "apikey",
-    "_key",
-    "-key",
-];
 
 /// How other secrets than tokens begin: keys of webhooks, and hashes of passwords.
 const PREFIXES: [&str; 10] = [
@@ -38,12 +23,6 @@ const BEGINS: &str = "-----BEGIN";
 const KEY_BEGINS: &str = "PRIVATE KEY-----";
 const KEY_ENDS: &str = "-----END";
 
-fn names_secret(name: &str) -> bool {
-    let name = name.to_ascii_lowercase();
-    let is_about_one = name.ends_with("_file") || name.ends_with("_min_length");
-    !is_about_one && WORDS.iter().any(|word| name.contains(word))
-}
-
 /// A value without secrets.
 pub fn value(value: &Value) -> Value {
     match value {
@@ -55,7 +34,20 @@ pub fn value(value: &Value) -> Value {
                 let kept = match it {
                     Value::Null | Value::Bool(_) => it.clone(),
                     Value::String(it) if HIDDEN.contains(&it.as_str()) => it.as_str().into(),
-                    _ if names_secret(name) => SCRUBBED.into(),
+                    // A proxy is often written without its scheme.
+                    Value::String(text)
+                        if name.contains("proxy")
+                            && text.contains('@')
+                            && !text.contains("://") =>
+                    {
+                        SCRUBBED.into()
+                    }
+                    _ if name == muster_model::BIOS_PARAM => {
+                        let mut settings = it.clone();
+                        super::hide_inside(name, &mut settings);
+                        self::value(&settings)
+                    }
+                    _ if may_be_secret(super::subject(name, fields.get("name"))) => SCRUBBED.into(),
                     // Many receivers of webhooks have their key in the path.
                     Value::String(url) if name == "url" && fields.contains_key("events") => {
                         without_path(url).into()
@@ -108,12 +100,13 @@ fn line(line: &str) -> String {
         return SCRUBBED.to_owned() + if line.ends_with('\n') { "\n" } else { "" };
     }
     let bare = line.trim_start().to_ascii_lowercase();
-    if COMMANDS.iter().any(|command| bare.starts_with(command)) && names_secret(&bare) {
+    if COMMANDS.iter().any(|command| bare.starts_with(command)) && may_be_secret(&bare) {
         let word = line.split_whitespace().next().unwrap_or_default();
         let end = if line.ends_with('\n') { "\n" } else { "" };
         return format!("{word} {SCRUBBED}{end}");
     }
-    assignments(&users_in_urls(&prefixes(line)))
+    let hidden = super::hidden_text(&prefixes(line)).replace(muster_model::HIDDEN, SCRUBBED);
+    assignments(&users_in_urls(&hidden))
 }
 
 /// Whether a character may be part of a secret.
@@ -149,7 +142,9 @@ fn users_in_urls(line: &str) -> String {
     let mut kept = parts.next().unwrap_or_default().to_owned();
     for part in parts {
         kept.push_str("://");
-        let end = part.find(|c| c == '/' || !inside(c)).unwrap_or(part.len());
+        let end = part
+            .find(|c| c == '/' || !(inside(c) || "<>".contains(c)))
+            .unwrap_or(part.len());
         let (host, rest) = part.split_at_checked(end).unwrap_or((part, ""));
         match host.rsplit_once('@') {
             Some((_, host)) => {
@@ -183,7 +178,7 @@ fn assignments(line: &str) -> String {
         let whole = from.starts_with(": ") && !before.ends_with(['"', '\'']);
         let sign = from.len().saturating_sub(quoted.len());
         // `{{ … }}` is an expression of a template, not the secret itself.
-        if !names_secret(name) || quoted.starts_with("{{") || quoted.starts_with(SCRUBBED) {
+        if !may_be_secret(name) || quoted.starts_with("{{") || quoted.starts_with(SCRUBBED) {
             kept.push_str(from.get(..1).unwrap_or_default());
             rest = value;
             continue;

@@ -1,0 +1,109 @@
+//! Puts stored secrets back where a write has their placeholders.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use muster_model::{BIOS_PARAM, HIDDEN, Object};
+use muster_types::values::{replace_leaves, texts};
+use serde_json::Value;
+
+use super::urls::{Syntax, masked};
+use super::{credential_field, subject};
+use crate::merge::Fields;
+
+/// Returns whether there was any. A text that was edited stays as it was sent, so a credential never goes to another host.
+pub fn put_back(sent: &mut Fields, stored: &Object) -> bool {
+    let whole = credential_field(stored.kind());
+    let has_placeholder = sent
+        .values()
+        .flat_map(texts)
+        .any(|text| text.contains(HIDDEN));
+    has_placeholder && put_back_fields(sent, &stored.fields(), whole)
+}
+
+/// The field `whole` is hidden as a whole.
+fn put_back_fields(sent: &mut Fields, stored: &Fields, whole: Option<&str>) -> bool {
+    let mut is_changed = false;
+    for (name, value) in sent {
+        let Some(known) = stored.get(name) else {
+            continue;
+        };
+        if *value == HIDDEN && whole == Some(name.as_str()) {
+            value.clone_from(known);
+            is_changed = true;
+        } else {
+            is_changed |= put_back_inside(subject(name, stored.get("name")), value, known);
+        }
+    }
+    is_changed
+}
+
+pub(super) fn put_back_inside(name: &str, sent: &mut Value, stored: &Value) -> bool {
+    match (sent, stored) {
+        (sent, _) if name == BIOS_PARAM && *sent == HIDDEN => {
+            sent.clone_from(stored);
+            true
+        }
+        (Value::Object(settings), Value::Object(known)) if name == BIOS_PARAM => {
+            let pairs = settings
+                .iter_mut()
+                .filter_map(|(setting, value)| Some((value, known.get(setting)?)));
+            put_back_pairs(name, pairs)
+        }
+        (Value::String(text), Value::String(known))
+            if text.contains(HIDDEN) && shown(known).contains(text) =>
+        {
+            text.clone_from(known);
+            true
+        }
+        // In an edited list, the position does not say which credential an item had.
+        (sent @ Value::Array(_), Value::Array(_)) if !is_unedited(sent, stored) => {
+            put_back_unambiguous(sent, stored)
+        }
+        (Value::Array(items), Value::Array(known)) => {
+            put_back_pairs(name, items.iter_mut().zip(known))
+        }
+        (Value::Object(fields), Value::Object(known)) => put_back_fields(fields, known, None),
+        _ => false,
+    }
+}
+
+fn put_back_pairs<'a>(name: &str, pairs: impl Iterator<Item = (&'a mut Value, &'a Value)>) -> bool {
+    pairs.fold(false, |is_changed, (sent, stored)| {
+        put_back_inside(name, sent, stored) || is_changed
+    })
+}
+
+/// What an export may show of a text. Those of 0.6.0 take scripts for plain texts.
+fn shown(text: &str) -> [String; 2] {
+    [Syntax::Plain, Syntax::Code].map(|syntax| masked(text, syntax))
+}
+
+/// Whether a list has the stored items at their positions. Fields without a value may be left out.
+fn is_unedited(sent: &Value, stored: &Value) -> bool {
+    match (sent, stored) {
+        _ if sent == HIDDEN => true,
+        (Value::String(text), Value::String(known)) => text == known || shown(known).contains(text),
+        (Value::Array(items), Value::Array(known)) => {
+            let mut pairs = items.iter().zip(known);
+            items.len() == known.len() && pairs.all(|(item, known)| is_unedited(item, known))
+        }
+        (Value::Object(fields), Value::Object(known)) => fields
+            .iter()
+            .all(|(name, value)| is_unedited(value, known.get(name).unwrap_or(&Value::Null))),
+        _ => sent == stored,
+    }
+}
+
+/// Puts back each text for which there is only one original.
+fn put_back_unambiguous(sent: &mut Value, stored: &Value) -> bool {
+    let mut originals = BTreeMap::<String, BTreeSet<String>>::new();
+    for text in texts(stored) {
+        for hidden in shown(&text).into_iter().filter(|hidden| *hidden != text) {
+            originals.entry(hidden).or_default().insert(text.clone());
+        }
+    }
+    replace_leaves(sent, &|leaf| {
+        let only = originals.get(leaf.as_str()?).filter(|all| all.len() == 1);
+        only?.first().cloned()
+    })
+}
