@@ -1,5 +1,5 @@
 # Works from a fresh clone with git, make and a Rust toolchain. As root on Debian it installs the other programs that it
-# needs; elsewhere it names them. The tests need Debian 12 and root. docs/testing.md says what the targets are for.
+# needs; elsewhere it names them. The tests need Debian 12 and root. docs/development/testing.md says what the targets are for.
 
 SHELL := /bin/bash
 # Cargo's own directory may be elsewhere.
@@ -118,7 +118,7 @@ demo-release:
 demo-stop:
 	@$(scripts)/demo-stop.sh
 
-# The gate (docs/testing.md)
+# The gate (docs/development/testing.md)
 
 # The demo, the tests, one upgrade, the package and the lints.
 check: root
@@ -207,7 +207,7 @@ test-upgrade: setup previous
 console-pictures: setup console
 	$(stories) --profile long --no-capture console::long::
 	for page in site machines machine install boots addresses; do \
-		cp $(console)/pictures/normal-1440-light-$$page.png docs/operate/console/$$page.png; done
+		cp $(console)/pictures/normal-1440-light-$$page.png docs/guides/machines/web-console/$$page.png; done
 
 # Every page of the console on a site with 200 machines, wide and on a phone, into the folder PICTURES.
 PICTURES ?= $(console)/pictures/pages
@@ -231,7 +231,7 @@ MATRIX ?=
 test-firmware: payload build-chaos
 	set -o pipefail; MUSTER_BIN=$(released) target/bin/muster-chaos boot matrix $(MATRIX) | tee target/firmware.md
 
-# Writes the table in docs/operate/systems.md. First it adds what emulated machines have shown since the last time to
+# Writes the table in docs/guides/os/choose-an-os.md. First it adds what emulated machines have shown since the last time to
 # chaos-tests/proof.txt. Remove a line there when it is no longer true.
 proof_of_suites := $${XDG_CACHE_HOME:-$$HOME/.cache}/muster/suites/checkout/target/proof.txt
 proof: content-lab
@@ -317,7 +317,7 @@ clean:
 	cargo clean
 	rm -rf target/bin $(console)/dist/site
 
-# Benchmarks (docs/performance.md). Flags go into BENCH: `make bench-boot BENCH='--parts tftp --rounds 3'`.
+# Benchmarks (docs/reference/performance.md). Flags go into BENCH: `make bench-boot BENCH='--parts tftp --rounds 3'`.
 
 benchmark = MUSTER_BIN=$(released) target/bin/muster-bench
 

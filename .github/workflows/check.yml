@@ -1,4 +1,4 @@
-# The gate: docs/testing.md.
+# The gate: docs/development/testing.md.
 name: check
 
 on:

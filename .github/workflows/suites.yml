@@ -1,4 +1,4 @@
-# The short suites, whatever has changed: docs/testing.md.
+# The short suites, whatever has changed: docs/development/testing.md.
 name: suites
 
 on:

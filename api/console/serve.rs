@@ -1,7 +1,7 @@
 //! Serves the web console from the binary: one page at `/` and below `/console`, and its files below `/assets`.
 //!
 //! The console is a client of the API. All that it gets here besides its files is the list of nodes, so that it can go
-//! on at another one (`docs/adr/0026-the-console-chooses-its-node.md`).
+//! on at another one (`docs/development/adr/0026-the-console-chooses-its-node.md`).
 
 use std::io::Read as _;
 use std::net::SocketAddr;

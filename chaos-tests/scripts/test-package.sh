@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Installs the package of the last release in clean Debian containers with systemd, and creates a cluster of three with
-# the commands of docs/operate/install.md. Upgrades one node with the current package and the others with the playbook.
+# the commands of docs/start/install.md. Upgrades one node with the current package and the others with the playbook.
 # Then boots a machine, disturbs the restarts of a node and removes it. Last, installs another cluster with the playbook.
 # Needs root, debootstrap, systemd-nspawn, the cgroups of systemd, Ansible and QEMU.
 #

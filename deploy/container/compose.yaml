@@ -1,6 +1,6 @@
 # Three nodes on one host, to try the API, boot files and what happens when one is stopped. They answer no
 # DHCP: machines could reach them through the host's ports only. Three on one host survive the loss of a
-# process, not of the host: a site has a host for each (docs/operate/install.md).
+# process, not of the host: a site has a host for each (docs/start/install.md).
 name: muster-trial
 
 x-node: &node

@@ -392,7 +392,7 @@ groups:
           summary: "Pool {{ $labels.pool }} of subnet {{ $labels.subnet }} is {{ $value | humanizePercentage }} full."
           description: When all addresses are taken, new clients get none.
           action: >-
-            Enlarge the pool, or shorten `lease_secs` (docs/operate/dhcp.md). `muster leases list` shows which clients
+            Enlarge the pool, or shorten `lease_secs` (docs/guides/network/dhcp.md). `muster leases list` shows which clients
             have the addresses. Leases of machines that are gone expire by themselves.
 
       - alert: MusterPoolExhausted
@@ -418,7 +418,7 @@ groups:
           action: >-
             Run `muster events list`. The event `alert` has the address of the server, the subnet and the client. Find
             the switch port of that hardware address. If the server is allowed, list it in the subnet
-            (docs/operate/dhcp.md).
+            (docs/guides/network/dhcp.md).
 
       - alert: MusterManyNaks
         expr: sum by (cluster) (increase(muster_dhcp_outcomes_total{outcome="nak"}[15m])) > 20
@@ -550,7 +550,7 @@ groups:
           summary: "{{ $value }} BMCs in cluster {{ $labels.cluster }} cannot be used ({{ $labels.cause }})."
           description: Their machines cannot be powered on or off, and what Muster shows of their power is old.
           action: >-
-            `muster machines power status --cached --where power.cause` lists them. Then see docs/operate/power.md, "When
+            `muster machines power status --cached --where power.cause` lists them. Then see docs/guides/bmc/power.md, "When
             a BMC cannot be used".
 
       - alert: MusterHardwareFault

@@ -1,4 +1,4 @@
-"""The tests of the gate, and the suites. The Makefile calls this at the top of a checkout: docs/testing.md."""
+"""The tests of the gate, and the suites. The Makefile calls this at the top of a checkout: docs/development/testing.md."""
 
 import argparse
 import signal

@@ -46,7 +46,7 @@ pub enum Error {
 }
 
 impl Error {
-    /// As in the table of `docs/operate/command-line.md`.
+    /// As in the table of `docs/reference/command-line.md`.
     pub(crate) fn exit_code(&self) -> u8 {
         match self {
             Self::Usage(_) | Self::Api(ClientError::Setup(_) | ClientError::File { .. }) => 2,

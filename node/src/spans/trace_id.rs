@@ -1,6 +1,6 @@
 //! Which boot of a machine a step belongs to. Nodes do not ask each other: each works out the same trace id
 //! from the machine's timeline
-//! ([ADR 16](../../../docs/adr/0016-a-boot-is-named-by-what-ended-the-one-before.md)).
+//! ([ADR 16](../../../docs/development/adr/0016-a-boot-is-named-by-what-ended-the-one-before.md)).
 
 use std::fmt;
 

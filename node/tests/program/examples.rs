@@ -8,7 +8,7 @@ use crate::process::workstation::{PASSWORD, Workstation};
 #[test]
 #[ignore = "needs jq"]
 fn the_examples_for_programs_print_what_the_page_says() {
-    let page = include_str!("../../../docs/operate/api.md");
+    let page = include_str!("../../../docs/reference/api.md");
     let blocks = page.split("```bash\n").skip(1);
     let script: String = blocks
         .map(|rest| rest.split_once("```").unwrap().0)

@@ -1,4 +1,4 @@
-//! `muster-bench`: measures Muster beside other servers. Prints the Markdown tables of `docs/performance.md`.
+//! `muster-bench`: measures Muster beside other servers. Prints the Markdown tables of `docs/reference/performance.md`.
 
 mod boot;
 mod cluster;

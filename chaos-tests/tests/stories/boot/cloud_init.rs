@@ -9,7 +9,7 @@ use muster_chaos::lab::{Host, content, payload, run};
 use crate::{MAC, curl, with_logs};
 
 /// The manual.
-const MANUAL: &str = include_str!("../../../../docs/operate/metadata.md");
+const MANUAL: &str = include_str!("../../../../docs/guides/os/metadata.md");
 
 /// What a start of the system does, by the units of cloud-init and ifupdown in their order; at the end also
 /// what the next start does with the network. DIR and CARD are those of the root and the network.

@@ -145,7 +145,7 @@ impl Drop for Running<'_> {
     }
 }
 
-/// The steps of docs/operate/move-in.md.
+/// The steps of docs/guides/migrate/from-a-dhcp-server.md.
 struct Site<'a> {
     kind: &'a Kind,
     /// The number of addresses in the pool.

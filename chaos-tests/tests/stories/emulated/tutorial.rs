@@ -12,7 +12,7 @@ use muster_chaos::lab::{self, Host, Lab, node, payload, wait_until};
 
 use crate::TIMEOUT;
 
-const PAGE: &str = include_str!("../../../../docs/operate/tutorial.md");
+const PAGE: &str = include_str!("../../../../docs/start/tutorial.md");
 
 const MAC: &str = "52:54:00:00:00:51";
 

@@ -1,11 +1,11 @@
-//! The examples of `docs/operate/claims.md` run as they are printed, with the rights of the role on that page.
+//! The examples of `docs/guides/automation/claims.md` run as they are printed, with the rights of the role on that page.
 
 use anyhow::{Context, Result, ensure};
 
 use super::site::Site;
 use super::workstation::KEY;
 
-const PAGE: &str = include_str!("../../../../docs/operate/claims.md");
+const PAGE: &str = include_str!("../../../../docs/guides/automation/claims.md");
 
 /// A part of the user data in the example.
 const USER_DATA: &str = "packages: [nginx]";

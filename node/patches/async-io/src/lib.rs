@@ -2,7 +2,7 @@
 //!
 //! Each TFTP block is a round trip, so a server mostly waits. The real async-io makes system calls for each packet and
 //! each time-out, and wakes itself for them. tokio registers a socket once and keeps its timers in the process. So
-//! async-tftp runs on tokio like everything else: see `docs/adr/0014-tftp-runs-on-threads-of-its-own.md`.
+//! async-tftp runs on tokio like everything else: see `docs/development/adr/0014-tftp-runs-on-threads-of-its-own.md`.
 //!
 //! The sockets also do two things that async-tftp does not: they let the node rewrite each request, and they end a
 //! transfer at the client's ERROR.

@@ -157,7 +157,7 @@ fn of_console((machine, why): &(String, String)) -> Finding {
         "power",
         format!("the serial console of `{machine}` cannot be opened: {why}"),
         "its output is neither shown nor recorded",
-        "see docs/operate/serial-console.md",
+        "see docs/guides/bmc/serial-console.md",
     )
     .about("machine", machine)
 }
@@ -188,7 +188,7 @@ fn of_protection(unprotected: usize) -> Option<Finding> {
             "protection",
             format!("the setting `protect_in_use` is off, and machines are in use: {unprotected}"),
             "a request that erases or deletes one of them gets a warning, but is carried out",
-            "run `muster settings patch cluster -p 'protect_in_use: true'`; see docs/operate/machines-in-use.md",
+            "run `muster settings patch cluster -p 'protect_in_use: true'`; see docs/guides/machines/machines-in-use.md",
         )
     })
 }

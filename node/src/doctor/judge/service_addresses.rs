@@ -27,7 +27,7 @@ pub fn findings(cluster: &ClusterFacts) -> Vec<Finding> {
             },
             WITHOUT,
             "add a free address of the nodes' network to `service_addresses` in the settings; see \
-             docs/operate/service-addresses.md",
+             docs/guides/network/virtual-ip.md",
         ));
     }
     let on_link = cluster
@@ -37,7 +37,7 @@ pub fn findings(cluster: &ClusterFacts) -> Vec<Finding> {
     if let Some(subnet) = on_link.filter(|_| has_peers && !all.iter().any(is_ipv6)) {
         let name = &subnet.name;
         let next = format!(
-            "set `service_address` of subnet6 `{name}` to a free address; see docs/operate/ipv6.md"
+            "set `service_address` of subnet6 `{name}` to a free address; see docs/guides/network/ipv6.md"
         );
         let finding = found(
             Severity::Note,

@@ -28,7 +28,7 @@ router_advertisement: true
 ";
 
 /// Its last section has the commands for Debian's installer.
-const DOCS: &str = include_str!("../../../../../docs/operate/tutorial.md");
+const DOCS: &str = include_str!("../../../../../docs/start/tutorial.md");
 
 pub(super) struct Site {
     pub(super) cluster: Cluster,

@@ -1,4 +1,4 @@
-//! The systems `image`, `rescue` and `memtest`, with the commands of `docs/operate/install-images-or-rescue.md`.
+//! The systems `image`, `rescue` and `memtest`, with the commands of `docs/guides/os/disk-images.md`.
 
 mod checks;
 mod debian;
