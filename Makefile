@@ -231,7 +231,7 @@ MATRIX ?=
 test-firmware: payload build-chaos
 	set -o pipefail; MUSTER_BIN=$(released) target/bin/muster-chaos boot matrix $(MATRIX) | tee target/firmware.md
 
-# Writes the table in docs/guides/os/choose-an-os.md. First it adds what emulated machines have shown since the last time to
+# Writes the table in docs/start/support-matrix.md. First it adds what emulated machines have shown since the last time to
 # chaos-tests/proof.txt. Remove a line there when it is no longer true.
 proof_of_suites := $${XDG_CACHE_HOME:-$$HOME/.cache}/muster/suites/checkout/target/proof.txt
 proof: content-lab

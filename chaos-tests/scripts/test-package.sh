@@ -121,7 +121,7 @@ start() {
 # documented BLOCK [PAGE]: prints the commands of that code block of a page, by default of install.md.
 documented() {
     awk -v wanted="$1" '/^```/ { if (within) exit; block++; within = block == 2 * wanted - 1; next }
-        within' "$here/../../docs/operate/${2:-install.md}"
+        within' "$here/../../docs/${2:-start/install.md}"
 }
 
 ready() { on "$1" 'muster cluster status >/dev/null'; }
@@ -159,7 +159,8 @@ check_files() {
 check_help() {
     local file
     for file in bash-completion/completions/muster zsh/vendor-completions/_muster \
-        fish/vendor_completions.d/muster.fish man/man1/muster{,-login,-machines-list}.1.gz; do
+        fish/vendor_completions.d/muster.fish man/man1/muster{,-login,-machines-list}.1.gz \
+        doc/muster/docs/{README,operate/backup,guides/bmc/power}.md; do
         equal "$file" "$(on "$1" "stat -c %a:%U:%G /usr/share/$file")" 644:root:root
     done
     equal "the completion of nodes" "$(on "$1" '. /usr/share/bash-completion/completions/muster
@@ -475,7 +476,7 @@ restarts() {
 # scheduled_backups: the commands of docs/operate/backup.md work within the limits of the unit.
 scheduled_backups() {
     local commands
-    commands=$(documented 2 backup.md)
+    commands=$(documented 2 operate/backup.md)
     on node3 "set -e; echo 'a long passphrase' >/etc/muster/backup-passphrase
         echo MUSTER_BACKUP_EVERY=5s >>/etc/muster/muster.env
         $commands" >"$work/said" 2>&1 </dev/null || fail "$commands"

@@ -16,7 +16,7 @@ version=$(dpkg-deb --field "$deb" Version)
 dpkg-deb --extract "$deb" "$work/files"
 share=$work/files/usr/share
 mv "$share/zsh/vendor-completions" "$share/zsh/site-functions"
-rm -r "$share/doc"
+rm "$share/doc/muster/copyright"
 install -D -m 644 -t "$share/licenses/muster" "$here/../../LICENSE"
 
 # scriptlet NAME DEBIAN_SCRIPT PROLOGUE: rpm tells a script how many versions will be installed. The prologue turns that

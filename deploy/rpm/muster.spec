@@ -43,5 +43,6 @@ cp -a %{muster_files}/. %{buildroot}
 /usr/share/bash-completion/completions/muster
 /usr/share/fish/vendor_completions.d/muster.fish
 /usr/share/zsh/site-functions/_muster
+%doc /usr/share/doc/muster
 %doc /usr/share/man/man1/*
 %license /usr/share/licenses/muster

@@ -71,7 +71,7 @@ async function describesTheSite(tab: Tab) {
   await tab.press('Show the site file');
   await tab.press('Apply…');
   await tab.confirms('Apply', '+ cidr: 10.77.0.0/24', '10.77.0.100-10.77.0.199', 'muster apply -f site.yaml');
-  await tab.sees('muster media add debian-12');
+  await tab.sees('muster media add image');
   await tab.press('Add a machine');
   await tab.press('YAML');
   await tab.page

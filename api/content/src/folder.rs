@@ -1,4 +1,4 @@
-//! Turns the files of one folder into content. `docs/guides/os/customize-installs.md` describes them.
+//! Turns the files of one folder into content. `docs/reference/content-packs.md` describes them.
 
 use muster_input::Draft;
 use muster_input::read::{self, Fault, Node};

@@ -1,7 +1,7 @@
 //! Finds out which system an ISO or a folder is, by the rules in the `media.yaml` of content.
 
 pub mod recognise;
-#[allow(missing_docs)] // `docs/guides/os/add-media.md` describes each field.
+#[allow(missing_docs)] // `docs/reference/media.md` describes each field.
 pub mod rules;
 pub mod source;
 pub mod unpack;

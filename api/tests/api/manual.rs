@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
+use std::path::PathBuf;
 
 use serde_json::{Value, json};
 
@@ -18,17 +19,24 @@ const PATCHES: [(&str, &str); 3] = [
 
 /// The text of each page, by its name.
 fn pages() -> BTreeMap<String, String> {
-    let files = fs::read_dir("../docs/operate").unwrap();
-    files
-        .map(|file| file.unwrap().path())
-        .filter(|path| path.extension().is_some_and(|it| it == "md"))
-        .map(|path| {
-            (
+    let mut pages = BTreeMap::new();
+    let mut paths = vec![PathBuf::from("../docs")];
+    while let Some(path) = paths.pop() {
+        if path.is_dir() {
+            paths.extend(
+                fs::read_dir(path)
+                    .unwrap()
+                    .map(|entry| entry.unwrap().path()),
+            );
+        } else if path.extension().is_some_and(|extension| extension == "md") {
+            pages.insert(
                 path.display().to_string(),
                 fs::read_to_string(path).unwrap(),
-            )
-        })
-        .collect()
+            );
+        }
+    }
+    pages.retain(|_, text| !text.contains("<!-- Written by `muster reference"));
+    pages
 }
 
 fn documents(yaml: &str) -> Vec<Value> {

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 use crate::common::Api;
 
-const PAGE: &str = "../docs/operate/access.md";
+const PAGE: &str = "../docs/reference/permissions.md";
 const ROLES: [&str; 4] = ["monitoring", "viewer", "operator", "admin"];
 
 /// A site whose objects are all called `it`. Whatever somebody reads of them has the word `classified`.

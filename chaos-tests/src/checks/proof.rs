@@ -1,4 +1,4 @@
-//! Records how far a system is tested. `make proof` makes the table in `docs/guides/os/choose-an-os.md` from this.
+//! Records how far a system is tested. `make proof` makes the table in `docs/start/support-matrix.md` from this.
 
 use std::fs::{self, File};
 use std::io::Write as _;

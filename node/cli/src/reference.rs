@@ -15,18 +15,36 @@ const WIDTH: usize = 100;
 pub const NOTE: &str =
     "<!-- Written by `muster reference --dir docs/reference`; do not edit. -->\n";
 
-/// The page about commands.
-pub fn commands() -> String {
-    let mut text = format!(
-        "# Commands\n\n{NOTE}\nA flag with `[env: NAME]` can also be set in the environment.\n"
-    );
+/// The list of commands, and a page for each, by their paths.
+pub fn commands() -> Vec<(String, String)> {
     let mut root = help::command(Some(WIDTH));
     root.build();
-    command(&mut text, &root);
-    text
+    let mut index = format!(
+        "# Commands\n\n{NOTE}\nA flag with `[env: NAME]` can also be set in the environment.\n\n"
+    );
+    let mut pages = Vec::new();
+    for command in help::commands_below(&root) {
+        let name = command.get_name();
+        let _ = writeln!(index, "- [`muster {name}`](commands/{name}.md)");
+        let mut page = format!(
+            "# Command `{name}`\n\n{NOTE}\n[Commands](../commands.md#muster) has the flags that all commands take.\n"
+        );
+        write_with_subcommands(&mut page, command);
+        pages.push((format!("commands/{name}.md"), page));
+    }
+    write_help(&mut index, &root);
+    pages.push(("commands.md".to_owned(), index));
+    pages
 }
 
-fn command(text: &mut String, found: &Command) {
+fn write_with_subcommands(text: &mut String, command: &Command) {
+    write_help(text, command);
+    for inner in help::commands_below(command) {
+        write_with_subcommands(text, inner);
+    }
+}
+
+fn write_help(text: &mut String, found: &Command) {
     // The values of environment variables on this host do not belong in the reference.
     let mut shown = found
         .clone()
@@ -43,16 +61,13 @@ fn command(text: &mut String, found: &Command) {
         "\n## `{name}`\n\n```text\n{}\n```\n",
         help.join("\n").trim()
     );
-    for inner in help::commands_below(found) {
-        command(text, inner);
-    }
 }
 
 /// The page about objects.
 pub fn objects() -> String {
     format!(
         "# Objects\n\n{NOTE}\nAn object is an item of the configuration, for example a machine or a subnet. \
-         This page lists the kinds of objects and their fields. [Apply site files](../operate/apply.md) \
+         This page lists the kinds of objects and their fields. [Apply site files](../guides/automation/apply.md) \
          says how to write objects into a file, and how to create them in the cluster.\n{}",
         objects::text()
     )

@@ -189,7 +189,7 @@ async fn first_missing_step(context: &Context) -> Result<Option<String>, Error> 
     let installers = search("bootenvs", Some("installs and available"));
     let installers: Vec<Bootenv> = stored::all(context, installers).await?;
     Ok(Some(match installers.first() {
-        None => "muster media add debian-12".to_owned(),
+        None => "muster media add image".to_owned(),
         Some(_) if count(context, "machines", None).await? == 0 => {
             "muster machines add NAME --mac MAC".to_owned()
         }

@@ -1,5 +1,5 @@
 //! Tries all content in `deploy/content` on a real node with made-up media. No test names a system: the folders say
-//! what there is, and what is expected. `docs/guides/os/choose-an-os.md` describes their `tests/`.
+//! what there is, and what is expected. `docs/development/content-tests.md` describes their `tests/`.
 #![allow(clippy::unwrap_used, clippy::expect_used)]
 
 mod disks;

@@ -7,7 +7,7 @@ use crate::folders::{System, repository, systems};
 use crate::renderings::{ALL, Rendering};
 use crate::validators::VERDICTS;
 
-const PAGE: &str = "docs/guides/os/choose-an-os.md";
+const PAGE: &str = "docs/start/support-matrix.md";
 
 /// What emulated machines have shown. It is in the repository, because most of them run only in long tests.
 const RECORDS: &str = "chaos-tests/proof.txt";

@@ -68,7 +68,7 @@ fn status_names_the_console_and_the_next_command() {
     let next = status["next"].as_str().unwrap();
     assert!(next.starts_with("muster params set "), "{next}");
     desk.done(next.trim_start_matches("muster "));
-    assert_eq!(read(&desk, "status")["next"], "muster media add debian-12");
+    assert_eq!(read(&desk, "status")["next"], "muster media add image");
 }
 
 #[test]

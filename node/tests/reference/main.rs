@@ -6,5 +6,6 @@
 mod built;
 mod sources;
 
+mod links;
 mod logs;
 mod pages;

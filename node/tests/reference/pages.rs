@@ -12,13 +12,24 @@ fn pages() -> BTreeMap<String, String> {
         .arg(dir.path())
         .status();
     assert!(status.expect("the program").success());
-    let files = std::fs::read_dir(&dir).expect("the pages").flatten();
+    let folders = [dir.path().to_owned(), dir.path().join("commands")];
+    let entries = folders
+        .iter()
+        .flat_map(|folder| std::fs::read_dir(folder).expect("the pages").flatten());
+    let files = entries.filter(|entry| entry.path().is_file());
     let read = |file: std::fs::DirEntry| {
         let text = std::fs::read_to_string(file.path()).expect("a page");
-        (file.file_name().display().to_string(), text)
+        (
+            file.path()
+                .strip_prefix(&dir)
+                .unwrap()
+                .display()
+                .to_string(),
+            text,
+        )
     };
     let pages: BTreeMap<_, _> = files.map(read).collect();
-    assert!(pages.contains_key("commands.md"));
+    assert!(pages.contains_key("commands/machines.md"));
     pages
 }
 

@@ -1,4 +1,4 @@
-//! Reads `media.yaml`: how the media of a system are recognised and fetched. `docs/guides/os/add-media.md` has the format.
+//! Reads `media.yaml`: how the media of a system are recognised and fetched. `docs/reference/media.md` has the format.
 
 use std::collections::BTreeMap;
 

@@ -23,7 +23,7 @@ struct Rsyslog(Child);
 impl Rsyslog {
     /// Starts it with the configuration in the manual, and its files in `dir`.
     fn start(host: &Host, dir: &Path) -> Result<Self> {
-        let manual = include_str!("../../../../docs/guides/automation/webhooks.md");
+        let manual = include_str!("../../../../docs/guides/automation/syslog.md");
         let config = manual
             .split("```")
             .find(|it| it.contains("imtcp"))

@@ -1,11 +1,14 @@
-//! The examples of `docs/guides/automation/claims.md` run as they are printed, with the rights of the role on that page.
+//! The examples of the guides to claims and Terraform run as they are printed, with the role that they show.
 
 use anyhow::{Context, Result, ensure};
 
 use super::site::Site;
 use super::workstation::KEY;
 
-const PAGE: &str = include_str!("../../../../docs/guides/automation/claims.md");
+const PAGE: &str = concat!(
+    include_str!("../../../../docs/guides/automation/claims.md"),
+    include_str!("../../../../docs/guides/automation/terraform.md")
+);
 
 /// A part of the user data in the example.
 const USER_DATA: &str = "packages: [nginx]";

@@ -32,7 +32,7 @@ pub enum AgentVerb {
     /// List the machines that have an agent: whether it lives, and when it was last heard.
     ///
     /// An agent is `silent` if no node has heard it for 75 s. It is `unknown` if a node may have missed its call: just
-    /// after a node has started or failed, and while one runs 0.4.0.
+    /// after a node has started or failed.
     List(Selector),
     /// Show whether a machine has an agent, whether that lives, and the job that it is in.
     Get {

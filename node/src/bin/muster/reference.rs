@@ -16,7 +16,7 @@ use parking_lot::Mutex;
 
 /// Writes the reference into a directory.
 pub fn write(dir: &Path) -> io::Result<()> {
-    std::fs::create_dir_all(dir)?;
+    std::fs::create_dir_all(dir.join("commands"))?;
     for (name, text) in pages() {
         std::fs::write(dir.join(name), text)?;
     }
@@ -24,9 +24,8 @@ pub fn write(dir: &Path) -> io::Result<()> {
 }
 
 /// File names and contents.
-fn pages() -> BTreeMap<&'static str, String> {
-    BTreeMap::from([
-        ("commands.md", commands()),
+fn pages() -> BTreeMap<String, String> {
+    let others = [
         ("metrics.md", metrics()),
         ("objects.md", objects()),
         ("problems.md", problems()),
@@ -34,7 +33,9 @@ fn pages() -> BTreeMap<&'static str, String> {
             "openapi.json",
             format!("{:#}\n", muster_api::rest::openapi_document()),
         ),
-    ])
+    ];
+    let others = others.map(|(name, text)| (name.to_owned(), text));
+    commands().into_iter().chain(others).collect()
 }
 
 fn metrics() -> String {

@@ -195,7 +195,7 @@ fn each_publisher_has_its_own_layout() {
 fn a_system_of_the_user_needs_no_code() {
     let lab = Lab::new();
     let mirror = Mirror::start(&lab);
-    let docs = include_str!("../../../../docs/guides/os/add-media.md");
+    let docs = include_str!("../../../../docs/reference/media.md");
     lab.write(
         "own/media.yaml",
         docs.split("```")

@@ -86,7 +86,7 @@
         {:else}
           <p class="muted">
             There are no install media yet. They are the files that an OS boots: an ISO, or what <code
-              >muster media add debian-12</code
+              >muster media add image</code
             > fetches.
           </p>
         {/if}

@@ -121,7 +121,7 @@
         {:else if !session.may('read', 'bootenvs')}
           <Lacking verb="read" kind="bootenvs" />
         {:else}
-          <Empty text="The site has no OS to install yet." command="muster media add debian-12"
+          <Empty text="The site has no OS to install yet." command="muster media add image"
             ><a class="button primary" href={to(['content'])}>Add an OS</a></Empty
           >
         {/if}
