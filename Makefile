@@ -317,7 +317,7 @@ clean:
 	cargo clean
 	rm -rf target/bin $(console)/dist/site
 
-# Benchmarks (docs/reference/performance.md). Flags go into BENCH: `make bench-boot BENCH='--parts tftp --rounds 3'`.
+# Benchmarks (docs/development/benchmarks.md). Flags go into BENCH: `make bench-boot BENCH='--parts tftp --rounds 3'`.
 
 benchmark = MUSTER_BIN=$(released) target/bin/muster-bench
 

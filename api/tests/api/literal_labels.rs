@@ -65,21 +65,16 @@ async fn a_read_falls_back_to_the_literal_value_and_otherwise_warns() {
 #[tokio::test]
 async fn a_watch_falls_back_to_the_literal_value() {
     let api = site().await;
-    let after = api.revision().to_string();
-    let mut watch = Stream::open(
-        &api,
-        &url("watch", &[("label", "port=eth[0]"), ("after", &after)]),
-        None,
-    )
-    .await;
-    api.change("m2", json!({"description": "new"})).await;
-    api.change("m1", json!({"description": "new"})).await;
-    loop {
-        let (_, event) = watch.next().await.unwrap();
-        if event["kind"] == "machine" {
-            break assert_eq!(event["key"], "m1");
-        }
-    }
+    let path = url(
+        "watch",
+        &[
+            ("label", "tags=gpu,nvme"),
+            ("kinds", "machine"),
+            ("list", "true"),
+        ],
+    );
+    let mut watch = Stream::open(&api, &path, None).await;
+    assert_eq!(watch.keys(1).await.0, ["m1"]);
 }
 
 #[tokio::test]

@@ -295,7 +295,7 @@ async fn a_narrow_token_runs_a_task_without_the_reservations_that_it_may_not_rea
         .expect(200)
         .json();
     assert_eq!(script_of(&job, 0), "10.77.0.50 0");
-    let job = api.by(&token, "POST /jobs", order).await.expect(201).text;
+    let job = api.by(&token, "POST /jobs", order).await.expect(200).text;
     assert!(
         job.contains("task `t` cannot check whether an address"),
         "{job}"

@@ -1,4 +1,4 @@
-//! A hall is switched on, while a third of its controllers are slow or dead. `docs/reference/performance.md` has the figures.
+//! A hall is switched on, while a third of its controllers are slow or dead. `docs/development/benchmarks.md` has the method.
 
 use std::time::{Duration, Instant};
 

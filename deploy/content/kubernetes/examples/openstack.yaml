@@ -1,5 +1,5 @@
 # OpenStack-Helm on the cluster `prod`, with Rook for its storage. These values were rendered with the real charts, and
-# have never run. docs/guides/kubernetes/create.md says what must be there before. This profile replaces the one of your file.
+# have never run. docs/guides/kubernetes/charts.md says what must be there before. This profile replaces the one of your file.
 kind: profile
 name: kubernetes-prod
 params:

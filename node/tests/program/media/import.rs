@@ -344,7 +344,7 @@ fn a_medium_offers_the_content_upgrade_that_it_needs() {
         6,
         "run `muster content upgrade common`, and then `muster content install rocky-9`",
     );
-    let mut terminal = lab.terminal("media import some.iso");
+    let mut terminal = lab.terminal("muster media import some.iso");
     terminal.shows("Show their upgrade now?");
     terminal.press("y\ny\n");
     assert_eq!(terminal.exit_code(), 0);

@@ -72,7 +72,7 @@ impl Site {
         let line = DOCS.lines().find(|line| line.starts_with(start));
         let line = line.with_context(|| format!("the docs have no `{start}`"))?;
         let line = line
-            .replace("debian-12", self.system)
+            .replace("debian-13", self.system)
             .replace("~/.ssh/id_ed25519", &self.key);
         let words: Vec<_> = line.split(' ').skip(1).collect();
         self.muster(&[&words, more].concat())

@@ -1,4 +1,4 @@
-//! The systems `image`, `rescue` and `memtest`, with the commands of `docs/guides/os/disk-images.md`.
+//! The systems `image`, `rescue` and `memtest`, with the commands of their guides in `docs/guides/os/`.
 
 mod checks;
 mod debian;
