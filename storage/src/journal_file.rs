@@ -8,7 +8,7 @@ use std::io::{self, ErrorKind, Read as _, Write as _};
 
 use bytes::{Buf as _, Bytes, BytesMut};
 use flate2::Compression;
-use flate2::bufread::GzDecoder;
+use flate2::bufread::{DeflateDecoder, GzDecoder};
 use flate2::write::GzEncoder;
 use muster_model::Sha256;
 use muster_model::journal::JournalFile;
@@ -47,7 +47,9 @@ pub fn unpack(packed: &[u8]) -> io::Result<Vec<Bytes>> {
 /// As [`unpack`], but stops after `count` entries.
 pub fn unpack_first(packed: &[u8], count: usize) -> io::Result<Vec<Bytes>> {
     let invalid = |why: &str| io::Error::new(ErrorKind::InvalidData, why);
-    let mut decoder = GzDecoder::new(packed).take(UNPACKED_MAX);
+    // Readers have compared the file's SHA-256, so the time for gzip's own checksum is saved.
+    let after_header = GzDecoder::new(packed).into_inner();
+    let mut decoder = DeflateDecoder::new(after_header).take(UNPACKED_MAX);
     let mut plain = BytesMut::new();
     // Whether there are so many more bytes.
     let mut unpack_up_to = |plain: &mut BytesMut, length: usize| {

@@ -7,6 +7,7 @@ use std::ops::RangeInclusive;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use futures::future::join_all;
 use muster_raft::Cluster;
 use muster_storage::journal::{Act, Body, JournalEntry, JournalFile, Stream, TailEntry};
 use muster_storage::model::Sha256;
@@ -19,6 +20,9 @@ use super::index::{IndexTerm, KeyIndex};
 
 /// How many entries are taken from the tail, or decoded, at a time.
 const STEP: usize = 256;
+
+/// How many indexed files are unpacked side by side.
+const FILES_AT_ONCE: usize = 16;
 
 /// Only so many bytes of a text are searched for. They leave few entries, and keep the search small.
 const MENTION_MAX: usize = 64;
@@ -69,7 +73,7 @@ pub struct Reader {
 enum Source {
     /// In the tail. They are in the order of reading.
     Tail(Vec<Arc<TailEntry>>),
-    File(JournalFile),
+    Files(Vec<JournalFile>),
 }
 
 impl Reader {
@@ -146,7 +150,7 @@ impl Reader {
             if self.loaded.is_empty() {
                 match self.cluster.read(|state| self.source(state)) {
                     Some(Source::Tail(entries)) => self.load_tail(&entries),
-                    Some(Source::File(file)) => self.load_file(&file).await?,
+                    Some(Source::Files(files)) => self.load_files(&files).await?,
                     None => return Ok(None),
                 }
             }
@@ -162,7 +166,7 @@ impl Reader {
         let since = Timestamp(self.times.start().0.saturating_sub(slack));
         let until = Timestamp(self.times.end().0.saturating_add(slack));
         let files = state.journal_files(self.stream);
-        let mut files = files.filter(|it| {
+        let files = files.filter(|it| {
             it.last >= from
                 && it.first <= to
                 && it.last_at >= since
@@ -177,11 +181,7 @@ impl Reader {
         };
         let unless_empty = |entries: Vec<_>| (!entries.is_empty()).then_some(Source::Tail(entries));
         if self.is_forward {
-            return files
-                .next()
-                .cloned()
-                .map(Source::File)
-                .or_else(|| unless_empty(tail(from)));
+            return self.next_files(files).or_else(|| unless_empty(tail(from)));
         }
         let newest = state
             .tail(self.stream, 0)
@@ -189,7 +189,18 @@ impl Reader {
             .map_or(0, |it| it.number);
         let mut entries = tail(newest.min(to).saturating_sub(STEP as u64 - 1));
         entries.reverse();
-        unless_empty(entries).or_else(|| files.next_back().cloned().map(Source::File))
+        unless_empty(entries).or_else(|| self.next_files(files.rev()))
+    }
+
+    /// The first file, and those after it of which only a few entries are wanted.
+    fn next_files<'a>(&self, mut files: impl Iterator<Item = &'a JournalFile>) -> Option<Source> {
+        let first = files.next()?;
+        let has_few = |file: &&JournalFile| {
+            self.positions(file)
+                .is_some_and(|positions| positions.len() <= STEP / FILES_AT_ONCE)
+        };
+        let all = [first].into_iter().chain(files.take_while(has_few));
+        Some(Source::Files(all.take(FILES_AT_ONCE).cloned().collect()))
     }
 
     fn load_tail(&mut self, entries: &[Arc<TailEntry>]) {
@@ -202,34 +213,51 @@ impl Reader {
         }
     }
 
-    async fn load_file(&mut self, file: &JournalFile) -> Result<(), Problem> {
-        if let Some(packed) = files::anywhere(&self.cluster, file).await? {
-            let positions = self.positions(file);
-            let count = positions
-                .as_ref()
-                .and_then(|all| all.last())
-                .map_or(usize::MAX, |last| last + 1);
-            let entries = in_turn(move || journal_file::unpack_first(&packed, count))
-                .await?
-                .map_err(damaged)?;
-            let positions = positions.unwrap_or_else(|| (0..entries.len()).collect());
-            let wanted = positions
-                .into_iter()
-                .filter(|position| self.numbers.contains(&(file.first + *position as u64)));
-            self.loaded = wanted
-                .filter_map(|position| entries.get(position).cloned())
-                .collect();
-            if !self.is_forward {
-                self.loaded.make_contiguous().reverse();
+    async fn load_files(&mut self, files: &[JournalFile]) -> Result<(), Problem> {
+        let read = join_all(files.iter().map(|file| self.wanted_entries(file))).await;
+        for (file, entries) in files.iter().zip(read) {
+            // The caller may stop before it needs a file that is missing.
+            if !self.loaded.is_empty() && !matches!(entries, Ok(Some(_))) {
+                break;
             }
-        } else if files::is_kept(&self.cluster, file) {
-            self.lost.push(format!(
-                "no node has the file with {}",
-                journal_file::describe(file)
-            ));
+            match entries? {
+                Some(entries) if self.is_forward => self.loaded.extend(entries),
+                Some(entries) => self.loaded.extend(entries.into_iter().rev()),
+                None if files::is_kept(&self.cluster, file) => {
+                    self.lost.push(format!(
+                        "no node has the file with {}",
+                        journal_file::describe(file)
+                    ));
+                }
+                None => {}
+            }
+            self.pass(file.first, file.last);
         }
-        self.pass(file.first, file.last);
         Ok(())
+    }
+
+    /// None if no member has the file.
+    async fn wanted_entries(&self, file: &JournalFile) -> Result<Option<Vec<Bytes>>, Problem> {
+        let Some(packed) = files::anywhere(&self.cluster, file).await? else {
+            return Ok(None);
+        };
+        let positions = self.positions(file);
+        let count = positions
+            .as_ref()
+            .and_then(|all| all.last())
+            .map_or(usize::MAX, |last| last + 1);
+        let entries = in_turn(move || journal_file::unpack_first(&packed, count))
+            .await?
+            .map_err(damaged)?;
+        let positions = positions.unwrap_or_else(|| (0..entries.len()).collect());
+        let wanted = positions
+            .into_iter()
+            .filter(|position| self.numbers.contains(&(file.first + *position as u64)));
+        Ok(Some(
+            wanted
+                .filter_map(|position| entries.get(position).cloned())
+                .collect(),
+        ))
     }
 
     /// Moves beyond these numbers.
