@@ -298,6 +298,12 @@ fn with_the_last_release_an_export_replaces_no_password() {
     user.done("--data-dir a export out");
     user.done("--data-dir a apply -f out");
     user.check("--data-dir a profiles get p", 0, "ana:hush@");
+
+    Operator::of(&site.dir)
+        .apply("{kind: profile, name: q, params: {bios-settings: {AdminPassword: hush}}}");
+    user.done("--data-dir a export later");
+    user.check("--data-dir a apply -f later", 1, "Upgrade all nodes first");
+    user.check("--data-dir a profiles get q", 0, "AdminPassword: hush");
 }
 
 #[test]

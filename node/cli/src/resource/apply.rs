@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use clap::Args;
 use muster_client::{Call, Error as ClientError};
-use muster_model::{HIDDEN, SetName};
+use muster_model::{BIOS_PARAM, HIDDEN, SetName};
 use muster_types::apply::{APPLY, APPLY_SET, Applied, AppliedObject, Became, Bundle, Pruning};
 use muster_types::fields::PARTIAL;
 use muster_types::headers::{EXPORT_HEADER, FILES_HEADER, Files};
@@ -218,6 +218,7 @@ impl ApplyOptions {
             (false, true) => 0,
             (false, false) => DELETIONS_DEFAULT,
         };
+        self.check_bios_passwords_stay(context, written).await?;
         let said = self.ask_first(context, written).await?;
         let (answer, json) = loop {
             let call = self.call(allowed, written);
@@ -226,9 +227,8 @@ impl ApplyOptions {
                     allowed = confirm_deletions(&read(&body)?)?;
                 }
                 Err(error) if compat::lacks_partial(&error) => {
-                    return Err(Error::Failed(format!(
-                        "the files have `{HIDDEN}` inside a text or a URL, or `{PARTIAL}`, and this node is too old to keep the \
-                         stored values; nothing was done. Upgrade all nodes first"
+                    return Err(too_old_to_keep(&format!(
+                        "`{HIDDEN}` inside a text or a URL, or `{PARTIAL}`"
                     )));
                 }
                 answer => break answer.map_err(|error| written.explain(None, error))?,
@@ -240,6 +240,30 @@ impl ApplyOptions {
         }
         said.tell_rest(&answer.told);
         Sent::all(items(json))
+    }
+
+    /// A node of 0.6.0 would store the placeholder of a BIOS password, as its dry run shows.
+    async fn check_bios_passwords_stay(
+        &self,
+        context: &Context,
+        written: &Written,
+    ) -> Result<(), Error> {
+        let has_placeholder = |object: &Value| {
+            muster_input::secrets::has_hidden_part("", object)
+                && object.to_string().contains(BIOS_PARAM)
+        };
+        if self.mode.dry_run || !written.objects.iter().any(has_placeholder) {
+            return Ok(());
+        }
+        let preview = impact::preview(context, self.call(0, written).dry_run()).await?;
+        let items = preview.into_iter().flat_map(|answer| answer.items);
+        if items
+            .filter_map(|item| item.sides?.after)
+            .any(|after| has_placeholder(&after.0))
+        {
+            return Err(too_old_to_keep(&format!("`{HIDDEN}` in `{BIOS_PARAM}`")));
+        }
+        Ok(())
     }
 
     /// On a terminal, says whom the apply would hurt and what it would remove of other files, and asks. Scripts get
@@ -291,6 +315,12 @@ impl ApplyOptions {
             .body(&Bundle(written.objects.iter().map(guarded).collect()));
         self.mode.of(forced(call, self.site.file.force))
     }
+}
+
+fn too_old_to_keep(what: &str) -> Error {
+    Error::Failed(format!(
+        "the files have {what}, and this node is too old to keep the stored values; nothing was done. Upgrade all nodes first"
+    ))
 }
 
 /// An object as it is sent. One with a hidden credential gets a field that nodes up to 0.5.0 refuse, because they would
