@@ -4,7 +4,7 @@
 //! endian, and its stored form. Entries are never encoded again, because their digests cover these very bytes.
 
 use std::fs::File;
-use std::io::{self, ErrorKind, Read as _, Write as _};
+use std::io::{self, ErrorKind, Read, Write as _};
 
 use bytes::{Buf as _, Bytes, BytesMut};
 use flate2::Compression;
@@ -41,15 +41,18 @@ pub fn pack<'a>(entries: impl IntoIterator<Item = &'a [u8]>) -> io::Result<Vec<u
 
 /// The stored entries in the bytes of a file.
 pub fn unpack(packed: &[u8]) -> io::Result<Vec<Bytes>> {
-    unpack_first(packed, usize::MAX)
+    entries_in(GzDecoder::new(packed), usize::MAX)
 }
 
-/// As [`unpack`], but stops after `count` entries.
+/// As [`unpack`], but stops after `count` entries. It skips gzip's checksum, so compare the file's SHA-256 first.
 pub fn unpack_first(packed: &[u8], count: usize) -> io::Result<Vec<Bytes>> {
-    let invalid = |why: &str| io::Error::new(ErrorKind::InvalidData, why);
-    // Readers have compared the file's SHA-256, so the time for gzip's own checksum is saved.
     let after_header = GzDecoder::new(packed).into_inner();
-    let mut decoder = DeflateDecoder::new(after_header).take(UNPACKED_MAX);
+    entries_in(DeflateDecoder::new(after_header), count)
+}
+
+fn entries_in(decoder: impl Read, count: usize) -> io::Result<Vec<Bytes>> {
+    let invalid = |why: &str| io::Error::new(ErrorKind::InvalidData, why);
+    let mut decoder = decoder.take(UNPACKED_MAX);
     let mut plain = BytesMut::new();
     // Whether there are so many more bytes.
     let mut unpack_up_to = |plain: &mut BytesMut, length: usize| {
