@@ -35,6 +35,7 @@ REFUSED_UNLESS_DRY = {"locate_machine"}
 # These need a BMC that answers by Redfish.
 REFUSED |= {"get_bios", "confirm_flash_ended"}
 REFUSED |= {"get_console_host_key"}  # It needs a BMC with SSH.
+REFUSED |= {"confirm_node_off"}  # It needs a node that was removed.
 # Other values make the node wait, or probe the network.
 BOUNDED = {"connect": "false", "known_version": 1, "min_revision": 1, "timeout_secs": 0, "probe": "false", "fresh": "false"}
 STREAMS = {"watch": "list=true", "get_events": "after=0&limit=20"}

@@ -147,9 +147,9 @@ fn the_only_copy_stays(cluster: &Cluster) -> Result<()> {
         let findings = first.cli(&["doctor"])?.stdout;
         Ok((findings.matches("the node lacks").count() == 2).then_some(()))
     })?;
-    let refused = first.cli(&["cluster", "remove", first.name()])?;
+    let refused = first.cli(&["cluster", "remove", first.name(), "--wait", "1s"])?;
     ensure!(
-        refused.stderr.contains("files of the journal"),
+        refused.code != 0 && refused.stderr.contains("audit-1 to"),
         "{refused:?}"
     );
     blocked.iter().try_for_each(fs::remove_file)?;
