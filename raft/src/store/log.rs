@@ -219,7 +219,7 @@ impl LogStore {
         };
         Ok(Self {
             inner: Arc::new(Inner {
-                syncer: Syncer::start(Arc::clone(&log), disk.clone(), host, unsafe_no_sync)?,
+                syncer: Syncer::start(&log, disk.clone(), host, unsafe_no_sync)?,
                 disk: disk.clone(),
                 log,
                 rows: Arc::clone(&engine.rows),

@@ -4,7 +4,7 @@
 //! never waits for the disk.
 
 use std::io;
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 
 use muster_storage::engine::Log;
 use openraft::storage::IOFlushed;
@@ -48,14 +48,14 @@ impl Syncer {
     /// Starts the thread. With `unsafe_no_sync` it reports success without syncing, so that a test
     /// of power cuts can be seen to bite.
     pub fn start(
-        log: Arc<dyn Log>,
+        log: &Arc<dyn Log>,
         disk: Disk,
         host: &Host,
         unsafe_no_sync: bool,
     ) -> io::Result<Self> {
         let (queue, waiters) = unbounded_channel();
         let worker = SyncWorker {
-            log,
+            log: Arc::downgrade(log),
             disk,
             unsafe_no_sync,
             failed: None,
@@ -83,7 +83,9 @@ impl Syncer {
 
 /// What the thread does.
 pub struct SyncWorker {
-    log: Arc<dyn Log>,
+    /// Nobody joins the thread, so it must not be the one that closes RocksDB. That would race with RocksDB's static
+    /// destructors at exit, and abort the process.
+    log: Weak<dyn Log>,
     disk: Disk,
     unsafe_no_sync: bool,
     /// After a failed sync the page cache cannot be trusted, so the node promises nothing any more.
@@ -108,7 +110,11 @@ impl SyncWorker {
     /// One sync for a whole batch, which has begun at `start`.
     pub fn settle(&mut self, batch: Vec<Waiter>, start: Instant) {
         if self.failed.is_none() && !self.unsafe_no_sync {
-            if let Err(error) = self.disk.write_blocking(|| self.log.sync()) {
+            let Some(log) = self.log.upgrade() else {
+                // The store is closed, so nobody waits any more.
+                return;
+            };
+            if let Err(error) = self.disk.write_blocking(|| log.sync()) {
                 tracing::error!(%error, "cannot sync the log; this node stops taking part");
                 self.failed = Some(error);
             }
