@@ -247,6 +247,8 @@ fn conversation(calls: &str) -> Vec<(&str, Value)> {
             site.shell(script);
         } else if let Some(call) = call.strip_prefix("unchecked ") {
             site.ask(call);
+        } else if let Some(call) = call.strip_prefix("until ") {
+            until(call, || site.ask(call)["body"]["items"].get(0).is_some());
         } else {
             let mut answer = site.ask(call);
             last = answer.to_string();
