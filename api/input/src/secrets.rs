@@ -92,6 +92,11 @@ fn syntax_of(name: &str, text: &str) -> Syntax {
         || CODE_MARKS.iter().any(|mark| text.contains(mark))
     {
         Syntax::Code
+    } else if name.to_ascii_lowercase().contains("proxy")
+        && !text.contains("://")
+        && !text.contains(char::is_whitespace)
+    {
+        Syntax::BareUrl
     } else {
         Syntax::Plain
     }
@@ -102,7 +107,8 @@ pub fn has_hidden_part(name: &str, value: &Value) -> bool {
     match value {
         Value::String(text) if text.contains(HIDDEN) => {
             let mut urls = text.split("://").skip(1).map(|rest| split_url(rest).0);
-            urls.any(|url| url.contains(HIDDEN)) || bearer::has_masked_token(text)
+            let is_bare_url = text != HIDDEN && syntax_of(name, text) == Syntax::BareUrl;
+            is_bare_url || urls.any(|url| url.contains(HIDDEN)) || bearer::has_masked_token(text)
         }
         Value::Array(items) => items.iter().any(|item| has_hidden_part(name, item)),
         Value::Object(settings) if name == BIOS_PARAM => settings
@@ -188,6 +194,10 @@ mod tests {
                 "http://u:<secure>@proxy/?pass=<secure>&pwd=<secure>&bypass=1",
             ),
             ("postgres://u:a/b+c#d@db/x", "postgres://u:<secure>@db/x"),
+            (
+                "jdbc:sqlserver://db:1433;user=sa;Password=p@w;a=b",
+                "jdbc:sqlserver://db:1433;user=sa;Password=<secure>;a=b",
+            ),
             ("http://ana:$ecret@proxy", "http://ana:<secure>@proxy"),
             (
                 "https://discordapp.com/api/webhooks/1/x{% endif %}",
@@ -266,6 +276,34 @@ mod tests {
             assert_eq!(sent, shown);
             put_back_inside(BIOS_PARAM, &mut sent, &stored);
             assert_eq!(sent, stored);
+        }
+    }
+
+    #[test]
+    fn the_password_of_a_proxy_without_a_scheme_is_hidden() {
+        let stored = json!("ana:pw@proxy:3128");
+        let mut sent = stored.clone();
+        hide_inside("HTTPS_PROXY", &mut sent);
+        assert_eq!(sent, "ana:<secure>@proxy:3128");
+        assert!(has_hidden_part("HTTPS_PROXY", &sent));
+        put_back_inside("HTTPS_PROXY", &mut sent, &stored);
+        assert_eq!(sent, stored);
+    }
+
+    #[test]
+    fn an_older_export_that_hides_less_is_put_back_unless_it_was_edited() {
+        let stored = json!("http://ana:pw@proxy/?pwd=one");
+        let mut exported = json!("http://ana:<secure>@proxy/?pwd=one");
+        assert!(put_back_inside("", &mut exported, &stored));
+        assert_eq!(exported, stored);
+        for edited in [
+            "http://ana:<secure>@proxy/?pwd=on",
+            "http://<secure>/?pwd=one",
+        ] {
+            assert!(
+                !put_back_inside("", &mut json!(edited), &stored),
+                "{edited}"
+            );
         }
     }
 

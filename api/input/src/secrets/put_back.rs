@@ -49,9 +49,7 @@ pub(super) fn put_back_inside(name: &str, sent: &mut Value, stored: &Value) -> b
                 .filter_map(|(setting, value)| Some((value, known.get(setting)?)));
             put_back_pairs(name, pairs)
         }
-        (Value::String(text), Value::String(known))
-            if text.contains(HIDDEN) && shown(known).contains(text) =>
-        {
+        (Value::String(text), Value::String(known)) if is_shown_as(known, text) => {
             text.clone_from(known);
             true
         }
@@ -74,15 +72,31 @@ fn put_back_pairs<'a>(name: &str, pairs: impl Iterator<Item = (&'a mut Value, &'
 }
 
 /// What an export may show of a text. Those of 0.6.0 take scripts for plain texts.
-fn shown(text: &str) -> [String; 2] {
-    [Syntax::Plain, Syntax::Code].map(|syntax| masked(text, syntax))
+fn shown(text: &str) -> [String; 3] {
+    [Syntax::Plain, Syntax::Code, Syntax::BareUrl].map(|syntax| masked(text, syntax))
+}
+
+/// Whether `text` is `stored` with secrets hidden. An export of an older version may hide only some of them.
+fn is_shown_as(stored: &str, text: &str) -> bool {
+    let Some((start, end)) = text.rsplit_once(HIDDEN) else {
+        return false;
+    };
+    let has_visible_parts = || {
+        let mut parts = start.split(HIDDEN);
+        parts.try_fold(stored.strip_suffix(end)?, |rest, part| {
+            Some(rest.split_once(part)?.1)
+        })
+    };
+    shown(stored).iter().any(|shown| shown == text)
+        || masked(text, Syntax::Plain) == masked(stored, Syntax::Plain)
+            && has_visible_parts().is_some()
 }
 
 /// Whether a list has the stored items at their positions. Fields without a value may be left out.
 fn is_unedited(sent: &Value, stored: &Value) -> bool {
     match (sent, stored) {
         _ if sent == HIDDEN => true,
-        (Value::String(text), Value::String(known)) => text == known || shown(known).contains(text),
+        (Value::String(text), Value::String(known)) => text == known || is_shown_as(known, text),
         (Value::Array(items), Value::Array(known)) => {
             let mut pairs = items.iter().zip(known);
             items.len() == known.len() && pairs.all(|(item, known)| is_unedited(item, known))

@@ -41,10 +41,15 @@ pub enum Syntax {
     Plain,
     /// A script or a template, in which `$name` is a variable.
     Code,
+    /// A URL without its scheme, as proxies are often written.
+    BareUrl,
 }
 
 /// A text without Muster's tokens, and without the credentials in its URLs.
 pub fn masked(text: &str, syntax: Syntax) -> String {
+    if syntax == Syntax::BareUrl {
+        return bearer::masked(masked_url(text, Syntax::Plain));
+    }
     let mut pieces = text.split("://");
     let mut shown = pieces.next().unwrap_or_default().to_owned();
     for piece in pieces {
@@ -92,7 +97,8 @@ pub fn split_chat_url(url: &str) -> Option<(&str, &str)> {
 
 /// `url` has no scheme.
 fn masked_url(url: &str, syntax: Syntax) -> String {
-    let (authority, rest) = split_authority(url, syntax);
+    let url = masked_properties(url, syntax);
+    let (authority, rest) = split_authority(&url, syntax);
     let mut shown = match authority.rsplit_once('@') {
         Some((userinfo, host)) => format!("{}@{host}", masked_userinfo(userinfo, syntax)),
         None => authority.to_owned(),
@@ -110,6 +116,18 @@ fn masked_url(url: &str, syntax: Syntax) -> String {
         Some((public, credential)) => format!("{public}{}", masked_value(credential, syntax)),
         None => shown,
     }
+}
+
+/// Hides the secrets among the `;name=value` that JDBC puts after the host.
+fn masked_properties(url: &str, syntax: Syntax) -> String {
+    let is_name = |name: &str| name.chars().all(char::is_alphanumeric);
+    let masked = |part: &str| match part.split_once('=') {
+        Some((name, value)) if is_name(name) && is_secret_parameter(name, value) => {
+            format!("{name}={}", masked_value(value, syntax))
+        }
+        _ => part.to_owned(),
+    };
+    Vec::from_iter(url.split(';').map(masked)).join(";")
 }
 
 /// Splits a URL without its scheme before its path. People do not escape a `/` or `#` in a password, so what follows the

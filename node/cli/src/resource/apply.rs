@@ -218,7 +218,7 @@ impl ApplyOptions {
             (false, true) => 0,
             (false, false) => DELETIONS_DEFAULT,
         };
-        self.check_bios_passwords_stay(context, written).await?;
+        self.check_passwords_stay(context, written).await?;
         let said = self.ask_first(context, written).await?;
         let (answer, json) = loop {
             let call = self.call(allowed, written);
@@ -242,15 +242,17 @@ impl ApplyOptions {
         Sent::all(items(json))
     }
 
-    /// A node of 0.6.0 would store the placeholder of a BIOS password, as its dry run shows.
-    async fn check_bios_passwords_stay(
+    /// A node of 0.6.0 would store the placeholder of a BIOS password, or that in a proxy without a scheme, as
+    /// its dry run shows.
+    async fn check_passwords_stay(
         &self,
         context: &Context,
         written: &Written,
     ) -> Result<(), Error> {
         let has_placeholder = |object: &Value| {
+            let text = object.to_string().to_ascii_lowercase();
             muster_input::secrets::has_hidden_part("", object)
-                && object.to_string().contains(BIOS_PARAM)
+                && (text.contains(BIOS_PARAM) || text.contains("proxy"))
         };
         if self.mode.dry_run || !written.objects.iter().any(has_placeholder) {
             return Ok(());
@@ -261,7 +263,9 @@ impl ApplyOptions {
             .filter_map(|item| item.sides?.after)
             .any(|after| has_placeholder(&after.0))
         {
-            return Err(too_old_to_keep(&format!("`{HIDDEN}` in `{BIOS_PARAM}`")));
+            return Err(too_old_to_keep(&format!(
+                "`{HIDDEN}` in `{BIOS_PARAM}` or in a proxy"
+            )));
         }
         Ok(())
     }
