@@ -161,6 +161,16 @@ script: |-
   {% include "kubernetes/tasks/verify.sh" %}
 ---
 kind: task
+name: kubernetes-verify-others
+description: Follows kubernetes-verify, and does the same once for each other cluster of the job
+profile: kubernetes-{{ machine.labels.kubernetes }}
+repeatable: true
+script: |-
+  {% set followers = job.machines -%}
+  {% set machines = job.machines -%}
+  {% include "kubernetes/tasks/verify.sh" %}
+---
+kind: task
 name: kubernetes-drain
 description: On a control plane, moves the pods of a machine to others
 profile: kubernetes-{{ machine.labels.kubernetes }}
@@ -413,11 +423,34 @@ script: |-
   {% include "kubernetes/tasks/report.sh" %}
 ---
 kind: task
+name: kubernetes-report-others
+description: Follows kubernetes-report, and does the same once for each other cluster of the job
+profile: kubernetes-{{ machine.labels.kubernetes }}
+groups:
+  cluster: kubernetes={{ machine.labels.kubernetes }}
+repeatable: true
+timeout_secs: 900
+script: |-
+  {% set followers = job.machines -%}
+  {% include "kubernetes/tasks/report.sh" %}
+---
+kind: task
 name: kubernetes-save-backup
 description: On a control plane, encrypts a snapshot of etcd and the PKI, and uploads them to kubernetes-backup-url
 profile: kubernetes-{{ machine.labels.kubernetes }}
 repeatable: true
 script: |-
+  {% set passphrase = params["kubernetes-backup-passphrase"] | default(value="") -%}
+  {% set curl_options = params["kubernetes-backup-curl"] | default(value="") -%}
+  {% include "kubernetes/tasks/save-backup.sh" %}
+---
+kind: task
+name: kubernetes-save-backup-others
+description: Follows kubernetes-save-backup, and does the same once for each other cluster of the job
+profile: kubernetes-{{ machine.labels.kubernetes }}
+repeatable: true
+script: |-
+  {% set followers = job.machines -%}
   {% set passphrase = params["kubernetes-backup-passphrase"] | default(value="") -%}
   {% set curl_options = params["kubernetes-backup-curl"] | default(value="") -%}
   {% include "kubernetes/tasks/save-backup.sh" %}
@@ -452,3 +485,20 @@ repeatable: true
 timeout_secs: 900
 script: |-
   {% include "kubernetes/tasks/reconnect.sh" %}
+---
+kind: task
+name: kubernetes-check-member
+description: Fails if a machine is in another cluster, or has joined with another role
+repeatable: true
+timeout_secs: 120
+script: |-
+  {% include "kubernetes/tasks/check-member.sh" %}
+---
+kind: task
+name: kubernetes-check-leave
+description: On a control plane, fails if no control plane would be left
+repeatable: true
+timeout_secs: 600
+script: |-
+  {% set machines = job.machines -%}
+  {% include "kubernetes/tasks/check-leave.sh" %}

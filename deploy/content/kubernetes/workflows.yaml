@@ -75,9 +75,24 @@
     - task: kubernetes-look
 
 - kind: workflow
+  name: kubernetes-check-install
+  description: Asks the machines and their cluster what speaks against a join, before kubernetes-bootenv erases a disk
+  steps:
+    # With `job.failed`, a condition is decided later, so that Muster does not warn of a step that no machine needs.
+    - task: kubernetes-check-member
+      when: params["kubernetes-bootenv"] and machine.has_agent and not job.failed
+    - task: kubernetes-check-join
+      when: >-
+        params["kubernetes-bootenv"] and params["kubernetes-founded"]
+        and (not machine.has_agent or outputs.member == "no")
+      one: true
+      delegate_to: *control-plane
+
+- kind: workflow
   name: kubernetes-create
   description: Founds a Kubernetes cluster if there is none, joins all machines that are no members, and updates the settings of members
   steps:
+    - workflow: kubernetes-check-install
     - workflow: kubernetes-install
     - {workflow: kubernetes-preflight, params: {kubernetes-may-found: true}}
     - {task: kubernetes-align, when: outputs.member == "yes", at_once: 1}
@@ -96,6 +111,7 @@
   name: kubernetes-join
   description: Joins machines to the Kubernetes cluster that their label names
   steps:
+    - workflow: kubernetes-check-install
     - workflow: kubernetes-install
     - workflow: kubernetes-preflight
     - {task: kubernetes-record, when: outputs.member == "yes"}
@@ -116,8 +132,20 @@
   name: kubernetes-leave
   description: Drains machines one at a time, and takes them out of their Kubernetes cluster
   steps:
+    - task: kubernetes-check-leave
+      when: machine.labels["kubernetes-role"] == "control-plane" and not job.failed
+      delegate_to: *control-plane
     - {workflow: kubernetes-leave-one, at_once: 1}
     - *verify
+    # See templates/each-cluster.sh.
+    - &verify-others
+      task: kubernetes-verify-others
+      on: &labelled kubernetes,kubernetes!=
+      when: >-
+        outputs.verify_machine == machine.name
+        or (outputs.verify_cluster is defined and outputs.verify_cluster != machine.labels.kubernetes)
+      at_once: 1
+      delegate_to: *control-plane
 
 - kind: workflow
   name: kubernetes-remove-dead
@@ -130,11 +158,12 @@
   name: kubernetes-replace
   description: Takes a dead machine out of its Kubernetes cluster, installs kubernetes-bootenv, and joins it again
   steps:
+    - {task: kubernetes-check-join, one: true, delegate_to: *control-plane}
     - {workflow: kubernetes-remove-dead, at_once: 1}
     - {install: $kubernetes-bootenv, when: 'params["kubernetes-member"] == ""'}
     # Without an install, it may come back with its old disk.
     - task: kubernetes-reset
-    - workflow: kubernetes-preflight
+    - {workflow: kubernetes-preflight, params: {kubernetes-is-replacing: true}}
     - {workflow: kubernetes-prepare, at_once: all}
     - workflow: kubernetes-grow
 
@@ -168,7 +197,7 @@
       on: kubernetes-role=control-plane
       when: outputs.api_version != outputs.version
       at_once: 1
-    - &keep-kubeconfig {task: kubernetes-keep-kubeconfig, on: kubernetes-role=control-plane, one: true}
+    - {task: kubernetes-keep-kubeconfig, on: kubernetes-role=control-plane, one: true}
     - {task: kubernetes-record-version, one: true, delegate_to: *control-plane}
     - {workflow: kubernetes-upgrade-one, when: outputs.kubelet_version != outputs.version, at_once: 1}
     - *verify
@@ -178,8 +207,9 @@
   description: Renews the certificates of the control planes of a Kubernetes cluster, one at a time
   steps:
     - {task: kubernetes-renew-certificates, on: kubernetes-role=control-plane, at_once: 1}
-    - *keep-kubeconfig
+    - {task: kubernetes-keep-kubeconfig, on: kubernetes-role=control-plane}
     - *verify
+    - *verify-others
 
 - kind: workflow
   name: kubernetes-charts
@@ -209,18 +239,33 @@
   steps:
     - {workflow: kubernetes-patch-one, at_once: 1}
     - *verify
+    - *verify-others
 
 - kind: workflow
   name: kubernetes-status
   description: Shows the members, versions, etcd and certificates of a Kubernetes cluster, and fails if something needs attention
   steps:
     - {task: kubernetes-report, one: true, delegate_to: *control-plane}
+    - task: kubernetes-report-others
+      on: *labelled
+      when: >-
+        outputs.report_machine == machine.name
+        or (outputs.report_cluster is defined and outputs.report_cluster != machine.labels.kubernetes)
+      at_once: 1
+      delegate_to: *control-plane
 
 - kind: workflow
   name: kubernetes-backup
   description: Saves an encrypted backup of the etcd and the PKI of a Kubernetes cluster at kubernetes-backup-url
   steps:
     - {task: kubernetes-save-backup, one: true, delegate_to: *control-plane}
+    - task: kubernetes-save-backup-others
+      on: *labelled
+      when: >-
+        outputs.backup_machine == machine.name
+        or (outputs.backup_cluster is defined and outputs.backup_cluster != machine.labels.kubernetes)
+      at_once: 1
+      delegate_to: *control-plane
 
 - kind: workflow
   name: kubernetes-restore

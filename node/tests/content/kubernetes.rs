@@ -1,7 +1,9 @@
 //! The tasks of `kubernetes` are rendered and linted here. The suite `kubernetes` runs them.
 
 use std::fs;
-use std::process::Command;
+use std::path::Path;
+use std::process::{Command, Output};
+use std::time::SystemTime;
 
 use muster_storage::model::{Content, Task};
 use serde_json::{Value, json};
@@ -167,6 +169,14 @@ fn only_a_joining_control_plane_names_the_key_of_the_certificates() {
     assert_eq!(names, ["kubernetes-enter-control-plane"]);
 }
 
+/// Runs a script as a step whose folder is `dir`.
+fn run_in(dir: &Path, script: &str) -> Output {
+    fs::create_dir(dir.join("outputs")).unwrap();
+    let mut shell = Command::new("sh");
+    shell.args(["-euc", script]).current_dir(dir);
+    shell.env("MUSTER_STEP", dir).output().unwrap()
+}
+
 /// Runs `kubernetes-check`, which only computes. Returns the founder, or why the job stops.
 fn check(site: &Site, params: &Value, machines: &[Value]) -> Result<String, String> {
     let usual = merged(&least_params(), &json!({"kubernetes-may-found": true}));
@@ -174,12 +184,7 @@ fn check(site: &Site, params: &Value, machines: &[Value]) -> Result<String, Stri
     let mut tasks = kubernetes().tasks.iter();
     let task = tasks.find(|it| it.name == "kubernetes-check").unwrap();
     let dir = TempDir::new().unwrap();
-    fs::create_dir(dir.path().join("outputs")).unwrap();
-    let output = Command::new("sh")
-        .args(["-c", &script(site, task, machines)])
-        .env("MUSTER_STEP", dir.path())
-        .output()
-        .unwrap();
+    let output = run_in(dir.path(), &script(site, task, machines));
     match output.status.success() {
         true => Ok(fs::read_to_string(dir.path().join("outputs/founder")).unwrap()),
         false => Err(said(&output)),
@@ -244,5 +249,186 @@ fn a_cluster_is_founded_only_without_a_record_and_with_all_answers() {
             is_right,
             "{params}, m{number} with `{record}` and `{answer}`: {result:?}"
         );
+    }
+}
+
+/// The cluster `a` has two control planes, `b` has one and a worker, and `c1` is in no cluster.
+const TWO_CLUSTERS: &str = "\
+- {kind: bootenv, name: deb, installs: true, kernel: made-up}
+- {kind: bootenv, name: rocky-own, installs: true, kernel: made-up}
+- {kind: machine, name: a1, macs: ['52:54:00:00:01:01'], bootenv: local, labels: {kubernetes: a, kubernetes-role: control-plane}}
+- {kind: machine, name: a2, macs: ['52:54:00:00:01:02'], bootenv: local, labels: {kubernetes: a, kubernetes-role: control-plane}}
+- {kind: machine, name: b1, macs: ['52:54:00:00:01:03'], bootenv: local, labels: {kubernetes: b, kubernetes-role: control-plane}}
+- {kind: machine, name: b2, macs: ['52:54:00:00:01:04'], bootenv: local, labels: {kubernetes: b}}
+- {kind: machine, name: c1, macs: ['52:54:00:00:01:05'], bootenv: local}
+- kind: profile
+  name: global
+  params:
+    install-agent: true
+    kubernetes-version: 1.33.4
+    kubernetes-address: 192.0.2.9
+    kubernetes-mirror: http://mirror.example.org
+    kubernetes-backup-url: file:///mnt/backups
+    kubernetes-backup-passphrase: twelve characters
+";
+
+fn site_with_two_clusters() -> Site {
+    let site = Site::start();
+    site.add_agent();
+    site.operator().apply(TWO_CLUSTERS);
+    site
+}
+
+/// What the dry run of `kubernetes-LINE` says, or why the job is refused.
+fn request(site: &Site, line: &str) -> Result<String, String> {
+    let line = format!("run kubernetes-{line} --dry-run");
+    let output = site.operator().run(&Vec::from_iter(line.split(' ')));
+    match output.status.success() {
+        true => Ok(said(&output)),
+        false => Err(said(&output)),
+    }
+}
+
+fn template(name: &str) -> String {
+    fs::read_to_string(folder(&format!("kubernetes/templates/{name}"))).unwrap()
+}
+
+#[test]
+fn a_workflow_serves_every_cluster_of_its_job_or_is_refused() {
+    let site = site_with_two_clusters();
+    for workflow in ["create", "join", "replace", "upgrade", "charts"] {
+        let line = format!("{workflow} a1 b1 --param kubernetes-bootenv=deb");
+        let why = request(&site, &line).unwrap_err();
+        assert!(why.contains("of the clusters a, b"), "{workflow}: {why}");
+    }
+    for (workflow, task) in [
+        ("backup", "kubernetes-save-backup-others"),
+        ("status", "kubernetes-report-others"),
+    ] {
+        let plan = request(&site, &format!("{workflow} a1 b1 c1")).unwrap();
+        assert!(plan.contains(task), "{workflow}: {plan}");
+    }
+    // These cannot be requested without agents.
+    for name in ["kubernetes-leave", "kubernetes-patch", "kubernetes-renew"] {
+        let mut workflows = kubernetes().workflows.iter();
+        let steps = &workflows.find(|it| it.name == name).unwrap().steps;
+        let from_one = steps.iter().skip_while(|it| !it.one);
+        let tasks = Vec::from_iter(from_one.map(|it| json!(it)["task"].clone()));
+        assert_eq!(
+            tasks,
+            ["kubernetes-verify", "kubernetes-verify-others"],
+            "{name}"
+        );
+    }
+}
+
+#[test]
+fn a_cluster_is_served_once_in_each_round() {
+    let site = Site::start();
+    set_params(&site, &least_params());
+    for (cluster, outputs, is_due) in [
+        ("prod", json!({}), true),
+        ("prod", json!({"served_round": "this"}), false),
+        ("prod", json!({"served_round": "earlier"}), true),
+        ("test", json!({"served_round": "this"}), true),
+    ] {
+        let other = json!({"name": "m0", "labels": {"kubernetes": cluster}, "outputs": outputs});
+        let text = format!("{{% set followers = [{other:#}] %}}")
+            + r#"{% set purpose = "backup" %}{% set outputs = {"backup_round": "this"} %}"#
+            + r#"{% include "kubernetes/start.sh" %}{% include "kubernetes/each-cluster.sh" %}conclude served"#;
+        let dir = TempDir::new().unwrap();
+        let output = run_in(dir.path(), &site.evaluate(&text));
+        assert!(output.status.success(), "{}", said(&output));
+        let has_served = dir.path().join("outputs/served_round").exists();
+        assert_eq!(has_served, is_due, "{other}");
+    }
+}
+
+#[test]
+fn a_job_that_would_fail_after_its_installs_is_refused() {
+    let site = site_with_two_clusters();
+    let install = |line: &str| request(&site, &format!("{line} --param kubernetes-bootenv=deb"));
+    install("create b1 b2").unwrap();
+    for (line, expected) in [
+        ("create a1 a2", "one, three or five"),
+        ("create b1", "these are not: b2"),
+        (
+            "create b1 b2 --param kubernetes-pods=10.0.0.0/8",
+            "overlaps",
+        ),
+        ("create b1 b2 --param kubernetes-founder=u9", "u9 has begun"),
+        ("join b2", "There is no cluster b"),
+        ("replace b2", "There is no cluster b"),
+        ("join b2 --param kubernetes-founded=other", "cannot change"),
+    ] {
+        let why = install(line).unwrap_err();
+        assert!(why.contains(expected), "{line}: {why}");
+    }
+    let why = request(&site, "create b1 b2 --param kubernetes-bootenv=rocky-own").unwrap_err();
+    assert!(why.contains("neither Debian nor Ubuntu"), "{why}");
+
+    let operator = site.operator();
+    for (record, expected) in [("a", "has not left"), ("b", "its members: b1")] {
+        operator.done(&[
+            "params",
+            "set",
+            "kubernetes-member",
+            record,
+            "--machine",
+            "b1",
+        ]);
+        let why = install("create b1 b2").unwrap_err();
+        assert!(why.contains(expected), "{record}: {why}");
+    }
+
+    // A cluster that exists may have two control planes.
+    operator.done(&["params", "set", "kubernetes-founded", FOUNDED]);
+    for line in ["create a1 a2", "join b2", "replace b2"] {
+        install(line).unwrap();
+    }
+}
+
+#[test]
+fn a_machine_that_leaves_loses_only_the_cni_files_of_its_cluster() {
+    // The files from before the join, those from after it, and those that stay.
+    for (before, after, expected) in [
+        (
+            "87-podman.conflist.cilium_bak",
+            "05-cilium.conflist 10-flannel.conflist.cilium_bak",
+            "87-podman.conflist",
+        ),
+        (
+            "10-calico.conflist",
+            "calico-kubeconfig web.conflist",
+            "web.conflist",
+        ),
+        (
+            "",
+            "00-multus.conf 10-unknown.conflist 50-own.conf",
+            "50-own.conf",
+        ),
+        ("", "10-muster.conflist 50-own.conf", "50-own.conf"),
+        ("", "87-podman.conflist", "87-podman.conflist"),
+        ("10-own.conf", "", "10-own.conf"),
+        ("", "", ""),
+    ] {
+        let dir = TempDir::new().unwrap();
+        let configurations = dir.path().join("net.d");
+        fs::create_dir(&configurations).unwrap();
+        let create_old = |path: &Path| {
+            let file = fs::File::create(path).unwrap();
+            file.set_modified(SystemTime::UNIX_EPOCH).unwrap();
+        };
+        create_old(&dir.path().join("cluster"));
+        for name in before.split_whitespace() {
+            create_old(&configurations.join(name));
+        }
+        for name in after.split_whitespace() {
+            fs::write(configurations.join(name), name).unwrap();
+        }
+        let call = r#"state=$PWD; remove_cni_files net.d "$PWD/lib"; ls net.d"#;
+        let output = run_in(dir.path(), &(template("cni.sh") + call));
+        assert!(output.status.success(), "{}", said(&output));
+        assert_eq!(said(&output).trim(), expected, "{before}, {after}");
     }
 }

@@ -1,4 +1,5 @@
 {% include "kubernetes/start.sh" %}
+{% include "kubernetes/one-cluster.sh" %}
 {% include "kubernetes/version.sh" %}
 {% include "kubernetes/api.sh" %}
 touch ordered

@@ -1,4 +1,5 @@
 {% include "kubernetes/start.sh" %}
+{% include "kubernetes/one-cluster.sh" %}
 {% include "kubernetes/network.sh" %}
 founded={{ params["kubernetes-founded"] | default(value="") | shell }}
 claimed_by={{ params["kubernetes-founder"] | default(value="") | shell }}
@@ -6,27 +7,6 @@ may_found={{ params["kubernetes-may-found"] | default(value=false) | shell }}
 may_restore={{ params["kubernetes-may-restore"] | default(value=false) | shell }}
 profile="--profile kubernetes-$cluster"
 touch control-planes members serving silent nodes
-
-# pool FIRST-LAST
-pool() {
-    [ -n "$shared" ] || return 0
-    if [ "$(number "${1%-*}")" -le "$(number "$shared")" ] && [ "$(number "$shared")" -le "$(number "${1#*-}")" ]; then
-        fault "Muster could lease the virtual IP $shared: choose another, or take it out of the pool $1"
-    fi
-}
-
-# reserved ADDRESS MACHINE
-reserved() {
-    [ "$1" != "$shared" ] || fault "The virtual IP $shared is reserved for ${2:-another client}; choose another"
-}
-
-check_ranges() {
-    ! overlap "$pods" "$services" || fault "kubernetes-pods, $pods, overlaps kubernetes-services, $services"
-    [ -n "$shared" ] || return 0
-    for range in "$pods" "$services"; do
-        ! is_in "$shared" "$range" || fault "The virtual IP $shared is in $range, the range of pods or services"
-    done
-}
 
 # machine NAME UUID ROLE RECORD ANSWER: the record is Muster's, and the answer is its own in this job.
 machine() {
@@ -70,8 +50,20 @@ choose_restorer() {
     done <control-planes
 }
 
-{% for pool in address_pools -%}
-pool {{ pool | shell }}
+{#- When the job is requested, a param that one of its steps will set has this value. #}
+{% set later = "<output>" -%}
+{% set cluster = machine.labels.kubernetes -%}
+{% set founded = params["kubernetes-founded"] | default(value="") | replace(from=later, to="") -%}
+{% set is_replacing = params["kubernetes-is-replacing"] | default(value=false) -%}
+{% set of_addresses %}{% include "kubernetes/address-faults" %}{% endset -%}
+{#- This script runs only after the installs, but it is rendered when the job is requested. A restore installs nothing. -#}
+{% if is_replacing or (params["kubernetes-bootenv"] and not params["kubernetes-may-restore"] | default(value=false)) -%}
+{% set of_records %}{% include "kubernetes/record-faults" %}{% endset -%}
+{% set faults = [line for line in (of_addresses ~ of_records) | split(pat="\n") if line] -%}
+{% include "kubernetes/refuse.sh" -%}
+{% endif -%}
+{% for fault in [line for line in of_addresses | split(pat="\n") if line] -%}
+fault {{ fault | shell }}
 {% endfor -%}
 {% for host in machines -%}
 {% if host.labels.kubernetes | default(value="") != machine.labels.kubernetes -%}
@@ -85,15 +77,6 @@ machine {{ host.name | shell }} {{ host.uuid | shell }} {{ host.labels["kubernet
 host {{ host.name | shell }} {{ host.outputs.node | shell }} {{ host.outputs.address | default(value="") | shell }}
 {% endif -%}
 {% endfor %}
-if [ -z "$founded" ]; then
-    check_ranges
-{%- for reservation in reserved %}
-    reserved {{ reservation.address | shell }} {{ reservation.machine | shell }}
-{%- endfor %}
-elif [ "$founded" != "$settings" ]; then
-    fault "$cluster was founded with $founded, which cannot change to $settings"
-fi
-
 founder=
 if [ "$may_restore" = true ]; then
     choose_restorer

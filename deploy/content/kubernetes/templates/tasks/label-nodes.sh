@@ -1,4 +1,5 @@
 {% include "kubernetes/start.sh" %}
+{% include "kubernetes/one-cluster.sh" %}
 {% include "kubernetes/api.sh" %}
 touch refused
 word='[A-Za-z0-9]([A-Za-z0-9_.-]{0,61}[A-Za-z0-9])?'

@@ -1,6 +1,8 @@
 {% include "kubernetes/start.sh" %}
 {% include "kubernetes/kubeadm.sh" %}
 {% include "kubernetes/api.sh" %}
+{% set purpose = "report" -%}
+{% include "kubernetes/each-cluster.sh" %}
 {% include "kubernetes/compare.sh" %}
 days={{ params["kubernetes-expiry-days"] | shell }}
 
@@ -77,4 +79,4 @@ fi
 report_etcd
 report_certificates
 stop_at_faults
-say "$cluster is healthy: $(wc -l <members) Nodes with $version, certificates valid until $(sort certificates | head -c 10)"
+conclude "$cluster is healthy: $(wc -l <members) Nodes with $version, certificates valid until $(sort certificates | head -c 10)"

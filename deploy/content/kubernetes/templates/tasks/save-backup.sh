@@ -1,6 +1,8 @@
 {% include "kubernetes/start.sh" %}
 {% include "kubernetes/network.sh" %}
 {% include "kubernetes/api.sh" %}
+{% set purpose = "backup" -%}
+{% include "kubernetes/each-cluster.sh" %}
 {% include "kubernetes/backup.sh" %}
 case $store in
     file://*)
@@ -36,4 +38,4 @@ upload() {
 upload "$file"
 echo "$file" >"$work/$cluster-latest"
 upload "$cluster-latest"
-say "the backup is $store/$file"
+conclude "the backup is $store/$file"

@@ -1,5 +1,7 @@
 {% include "kubernetes/start.sh" %}
 {% include "kubernetes/api.sh" %}
+{% set purpose = "verify" -%}
+{% include "kubernetes/each-cluster.sh" %}
 image={{ params["kubernetes-test-image"] | shell }}
 test=test-{{ job.id }}-$(date +%s)
 tests() { kube_once --namespace muster-test "$@" --selector "test=$test"; }
@@ -75,4 +77,4 @@ if ! poll 300 "pods to resolve a name and reach a service" have_all_ended; then
     fi
     exit 1
 fi
-say "pods resolve a name and reach a service on: $(list nodes)"
+conclude "pods resolve a name and reach a service on: $(list nodes)"
