@@ -8,8 +8,8 @@ use metrics::{Unit, describe_gauge};
 use muster_raft::{Cluster, HealthState};
 use muster_storage::State;
 use muster_storage::journal::Stream;
-use muster_storage::model::{BmcCause, HealthLevel, JobPhase, MachineClaim, MachinePool};
-use muster_storage::state::Budget;
+use muster_storage::model::{BmcCause, HealthLevel, JobPhase, Machine, MachineClaim, MachinePool};
+use muster_storage::state::{Budget, MachineStatus};
 use muster_types::cluster::ServiceAddress;
 
 /// Most series of one metric. The fullest are shown, and the rest are counted.
@@ -99,9 +99,13 @@ const BMC_PROBLEMS: Family = (
     "muster_bmc_problems",
     "BMCs that cannot be used, by cause; the same on every node",
 );
+const STATUSES: Family = (
+    "muster_machines_by_status",
+    "Machines by their field `status`; the same on every node",
+);
 const HARDWARE_HEALTH: Family = (
     "muster_hardware_health_machines",
-    "Machines by the status that their BMCs reported last: ok, warning, critical; the same on every node",
+    "Machines that are not in maintenance, by the status that their BMCs reported last: ok, warning, critical; the same on every node",
 );
 const FIRMWARE: Family = (
     "muster_firmware_machines",
@@ -167,6 +171,7 @@ const FAMILIES: [Family; 31] = [
     BMC_PROBLEMS,
     FLASHES_IN_DOUBT,
     HARDWARE_HEALTH,
+    STATUSES,
     FIRMWARE,
     DISCOVERED,
     BUILD,
@@ -232,6 +237,7 @@ pub fn read(
     family(&mut text, ADDRESS_HELD, held);
     cluster.read(|state| of_state(&mut text, state));
     cluster.read(|state| of_machines(&mut text, state));
+    cluster.read(|state| of_statuses(&mut text, state));
     cluster.read(|state| of_pools(&mut text, state));
     cluster.read(|state| of_claims(&mut text, state));
     cluster.read(|state| of_budgets(&mut text, state));
@@ -312,10 +318,21 @@ fn of_machines(text: &mut String, state: &State) {
     of_hardware(text, state);
 }
 
+fn of_statuses(text: &mut String, state: &State) {
+    let mut counts = BTreeMap::from(MachineStatus::ALL.map(|status| (status, 0_u64)));
+    for machine in state.all::<Machine>() {
+        *counts.entry(state.machine_status(machine).0).or_default() += 1;
+    }
+    let series = counts
+        .into_iter()
+        .map(|(status, count)| ([("status", status.word())], count));
+    family(text, STATUSES, series);
+}
+
 fn of_hardware(text: &mut String, state: &State) {
     let levels = [HealthLevel::Ok, HealthLevel::Warning, HealthLevel::Critical].map(|level| {
         let machines = state
-            .all_hardware_health()
+            .health_in_service()
             .filter(|health| health.level() == Some(level));
         (level.to_string(), machines.count() as u64)
     });

@@ -162,6 +162,8 @@ fn is_chat(webhook: &Fields) -> bool {
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
     use super::put_back::put_back_inside;
     use super::*;
 
@@ -217,15 +219,15 @@ mod tests {
     #[test]
     fn an_item_of_an_edited_list_never_gets_the_credential_of_another() {
         let [one, other] = ["1", "2"].map(|path| format!("https://hooks.slack.com/{path}"));
-        let stored = serde_json::json!([one, other, "http://ana:pw@proxy"]);
+        let stored = json!([one, other, "http://ana:pw@proxy"]);
         let mut unedited = stored.clone();
         hide_inside("", &mut unedited);
-        let mut edited = serde_json::json!([unedited[1], unedited[2]]);
+        let mut edited = json!([unedited[1], unedited[2]]);
         put_back_inside("", &mut unedited, &stored);
         assert_eq!(unedited, stored);
         put_back_inside("", &mut edited, &stored);
         let expected = ["https://hooks.slack.com/<secure>", "http://ana:pw@proxy"];
-        assert_eq!(edited, serde_json::json!(expected));
+        assert_eq!(edited, json!(expected));
     }
 
     #[test]
@@ -265,7 +267,6 @@ mod tests {
 
     #[test]
     fn bios_passwords_are_hidden_at_any_depth() {
-        use serde_json::json;
         let nested = |password| json!({"Attributes": {"AdminPass": password, "PasswordCheck": "Setup", "Mode": "Password"}});
         for (stored, shown) in [
             (nested("x"), nested(HIDDEN)),

@@ -28,7 +28,9 @@ pub use content::{all_deleted, unpacked};
 pub use digests::Digests;
 pub use impact::{Proposed, hurts, subnet6_asks_nodes, told_of_hurts};
 pub use param_typos::misspelt_params;
-pub use seal::{Sealing, open_headers, open_secret, reseal, resealed, sealed_for_key, sealing};
+pub use seal::{
+    Sealing, open_headers, open_secret, open_value, reseal, resealed, sealed_for_key, sealing,
+};
 pub use size::weight;
 pub use steps::step_warnings;
 pub use warnings::{Warning, told, warnings, warnings_for};

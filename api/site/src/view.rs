@@ -9,6 +9,7 @@ mod hardware;
 mod health;
 mod ipv6;
 mod jobs;
+mod lifecycle;
 mod nodes;
 mod placed;
 
@@ -16,7 +17,8 @@ pub use claims::{pool_usage, pooled};
 pub use hardware::{discovered, inventory, power};
 pub use health::{firmware, health};
 pub use ipv6::{addresses6, dhcp6_answers};
-pub use jobs::{check_fetch, job, job_machine, shown_phase};
+pub use jobs::{check_fetch, job, job_machine, shown_phase, skipped_machine};
+pub use lifecycle::{lifecycle, lifecycle_field, overwritten, spared};
 pub use nodes::{node_status, nodes};
 pub use placed::{placed, placement};
 
@@ -425,6 +427,7 @@ pub fn subject(state: &State, subject: &Subject, revision: Revision, at: Timesta
         Subject::Alert(it) => alert(state, it),
         Subject::Schema(number) => json!({"schema": number}),
         Subject::Install(it) => to_json(&install(state, it)),
+        Subject::Lifecycle(changed) => lifecycle(state, changed),
         Subject::Lock(it) => to_json(&lock(state, it)),
         Subject::Pooled(it) => to_json(&pooled(state, it)),
         Subject::Power(it) => to_json(&power(state, it)),

@@ -16,7 +16,7 @@ use muster_storage::State;
 use muster_storage::access::{Rights, Scope, Target, Verb};
 use muster_storage::journal::LeasePeriod;
 use muster_storage::model::{Fact, HIDDEN, Lease, Mac, Object, ObjectKind, Record, Step};
-use muster_types::fields::{ADDRESSES6, BOOTENV_BY_JOB, INSTALL, OWNED_BY};
+use muster_types::fields::{ADDRESSES6, BOOTENV_BY_JOB, DISK, INSTALL, OWNED_BY, STATUS};
 use muster_types::leases;
 use muster_types::machines::BootStep;
 use serde_json::Value;
@@ -69,7 +69,7 @@ pub fn field(rights: &Rights, target: &Target<'_>, name: &str) -> bool {
         (Scope::Objects(kind), _) if name == kind.key_field() => rights.sees(target),
         (_, "kind" | "revision" | "created_at" | "updated_at" | OWNED_BY)
         | (Scope::MACHINES, "uuid") => rights.sees(target),
-        (Scope::MACHINES, "phase") => may(name) || may(INSTALL),
+        (Scope::MACHINES, "phase" | STATUS | DISK) => may(name) || may(INSTALL),
         (Scope::MACHINES, ADDRESSES6) => may("address"),
         (Scope::MACHINES, BOOTENV_BY_JOB) => may("bootenv"),
         (Scope::MACHINES, muster_types::liveness::AGENT) => may(muster_storage::access::JOBS),

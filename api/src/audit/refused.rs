@@ -101,6 +101,8 @@ fn of_own_thing<'a>(
         ("GET", ["jobs", rest @ ..]) => ("read", "job", rest.first().copied()),
         ("POST", ["claims"]) => ("claimed", "claim", None),
         ("POST", ["claims", "release"]) => ("released", "claim", None),
+        ("POST", ["claims", "rebuild"]) => ("rebuilt", "claim", None),
+        ("POST", ["deleted-secrets", "purge"]) => ("deleted", "secret", None),
         ("POST", ["claims", "extend"]) => ("extended", "claim", None),
         ("POST", ["claims", "transfer"]) => ("transferred", "claim", None),
         ("POST", ["pooled", "offer"]) => ("offered", "claim", None),

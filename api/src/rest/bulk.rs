@@ -3,6 +3,7 @@
 //! Objects that are already as they should be are not written, so the same call again goes on with the rest.
 
 mod action;
+mod install;
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -15,6 +16,7 @@ use muster_site::prepare;
 use muster_site::query::{self, Condition, Item, Order, Reader, Scan, Selection};
 use muster_storage::access::Rights;
 use muster_types::bulk::{self as api, Bulk, BulkItem, BulkResult, Outcome, Selector};
+use muster_types::lifecycle::{self, PlannedMachine};
 use muster_types::limits::PIECE_MAX;
 use muster_types::query::Force;
 use muster_types::resource::Resource;
@@ -28,7 +30,7 @@ use super::write::{AuthenticatedCaller, Caller, write};
 use crate::rest::handlers::Handlers;
 use crate::rest::request::extract::{Forced, ResourcePath};
 use crate::{App, Shared, audit};
-use action::{Action, Change, Plan};
+use action::{Action, Change, Decision, Plan};
 
 /// After this time a call begins no further write, so that its answer comes before the client gives up.
 const WORK_TIME: Duration = Duration::from_secs(8);
@@ -43,6 +45,14 @@ pub fn bind(handlers: &mut Handlers) {
     handlers.on(&api::BULK_POWER_MACHINES, change::<api::PowerAll>);
     handlers.on(&api::BULK_BIOS_MACHINES, change::<api::BiosAll>);
     handlers.on(&api::BULK_FIRMWARE_MACHINES, change::<api::FirmwareAll>);
+    handlers.on(
+        &lifecycle::BULK_MAINTAIN_MACHINES,
+        change::<lifecycle::MaintainAll>,
+    );
+    handlers.on(
+        &lifecycle::BULK_RETIRE_MACHINES,
+        change::<lifecycle::RetireAll>,
+    );
     handlers.on(&api::BULK_LABEL_MACHINES, change::<api::LabelAll>);
 }
 
@@ -64,6 +74,11 @@ async fn change<C: Change>(
         path: format!("{ROOT}/bulk/{}/{}", resource.plural(), C::VERB),
         action: C::action(resource, body)?,
         force,
+        spares_out_of_service: !condition.is_empty()
+            && !selector
+                .r#where
+                .as_deref()
+                .is_some_and(lifecycle::asks_about_service),
         until: Instant::now() + WORK_TIME,
         pending: Vec::new(),
         planned: 0,
@@ -149,9 +164,10 @@ struct Work<'a> {
     path: String,
     action: Action,
     force: Force,
+    spares_out_of_service: bool,
     until: Instant,
-    /// Objects whose outcome is not in the answer yet, in order. Those without a plan need no write.
-    pending: Vec<(String, Result<Option<Plan>, Problem>)>,
+    /// Objects whose outcome is not in the answer yet, in order.
+    pending: Vec<(String, Result<Decision, Problem>)>,
     /// How many of them have a plan.
     planned: usize,
     answer: Answer,
@@ -171,17 +187,27 @@ impl Work<'_> {
             return self.answer.add(key, Outcome::Left, BulkItem::default());
         }
         let plan = match item {
-            _ if self.caller.for_object(&key).repeats(self.app) => Ok(None),
-            Ok(Some(item)) => {
-                self.action
-                    .plan(self.app, self.caller.rights(), &item, self.force)
-                    .await
-            }
-            other => other.map(|_| None),
+            _ if self.caller.for_object(&key).repeats(self.app) => Ok(Decision::Unchanged),
+            Ok(Some(item)) => self.decide(&item).await,
+            other => other.map(|_| Decision::Unchanged),
         };
-        self.planned += usize::from(matches!(plan, Ok(Some(_))));
+        self.planned += usize::from(matches!(plan, Ok(Decision::Write(_))));
         self.pending.push((key, plan));
         tokio::task::coop::consume_budget().await;
+    }
+
+    async fn decide(&self, item: &Item) -> Result<Decision, Problem> {
+        if self.spares_out_of_service
+            && let Some(spared) = self
+                .app
+                .cluster
+                .read(|state| self.action.spares(state, item))
+        {
+            return Ok(Decision::Skip(spared));
+        }
+        self.action
+            .plan(self.app, self.caller.rights(), item, self.force)
+            .await
     }
 
     /// Proposes all planned writes at once, so that they share log entries.
@@ -189,19 +215,18 @@ impl Work<'_> {
         let (app, caller) = (self.app, self.caller);
         let writes = self.pending.drain(..).map(|(key, plan)| async move {
             let written = match plan {
-                Ok(Some(plan)) => carry_out(app, &caller.for_object(&key), plan)
+                Ok(Decision::Write(plan)) => carry_out(app, &caller.for_object(&key), *plan)
                     .await
-                    .map(Some),
-                other => other.map(|_| None),
+                    .map(|item| (Outcome::Done, item)),
+                Ok(Decision::Skip(spared)) => Ok((Outcome::Unchanged, skipped(spared))),
+                Ok(Decision::Unchanged) => Ok((Outcome::Unchanged, BulkItem::default())),
+                Err(problem) => Err(problem),
             };
             (key, written)
         });
         for (key, written) in join_all(writes).await {
             match written {
-                Ok(Some(details)) => self.answer.add(key, Outcome::Done, details),
-                Ok(None) => self
-                    .answer
-                    .add(key, Outcome::Unchanged, BulkItem::default()),
+                Ok((outcome, details)) => self.answer.add(key, outcome, details),
                 Err(problem) => {
                     let failed = problem.status.is_server_error();
                     if failed {
@@ -232,6 +257,14 @@ impl Work<'_> {
     }
 }
 
+fn skipped(spared: PlannedMachine) -> BulkItem {
+    BulkItem {
+        reason: Some(spared.detail.clone()),
+        plan: Some(spared),
+        ..BulkItem::default()
+    }
+}
+
 /// Writes, and returns what the answer says about it.
 async fn carry_out(app: &App, caller: &Caller, plan: Plan) -> Result<BulkItem, Problem> {
     let outcome = write(app, caller.clone(), plan.if_match, plan.command).await?;
@@ -240,6 +273,7 @@ async fn carry_out(app: &App, caller: &Caller, plan: Plan) -> Result<BulkItem, P
     let dry_run = caller.dry_run.as_ref();
     Ok(BulkItem {
         changes: dry_run.map(|it| it.differences(app, caller.rights(), &outcome)),
+        plan: plan.overwritten,
         told: Told {
             warnings,
             trial: plan.report.map(|it| it.trial()),

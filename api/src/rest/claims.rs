@@ -1,8 +1,10 @@
 //! Who holds which machines, and their releases.
 
 mod changes;
+mod inputs;
 pub mod order;
 pub mod pools;
+mod rebuild;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -18,6 +20,7 @@ use muster_types::Problem;
 use muster_types::claims::{
     self as api, Claim, ClaimsQuery, FinishedClaim, PooledMachinePage, Release,
 };
+use muster_types::lifecycle::PlannedMachine;
 use muster_types::values::Page;
 use uuid::Uuid;
 
@@ -36,6 +39,7 @@ pub fn bind(handlers: &mut Handlers) {
     handlers.on(&api::LIST_CLAIMS, list);
     handlers.on(&api::RELEASE_MACHINES, release);
     handlers.on(&api::FINISH_CLAIM, finish);
+    handlers.on(&api::REBUILD_CLAIM, rebuild::rebuild);
     handlers.on(&api::EXTEND_CLAIM, changes::extend);
     handlers.on(&api::TRANSFER_CLAIMS, changes::transfer);
 }
@@ -83,11 +87,66 @@ async fn release(
         true => Command::Many(Vec::new()),
         false => release_command(&app, &caller, body.read()?)?,
     };
+    let spared = app
+        .cluster
+        .read(|state| spared_by(caller.rights(), state, &command));
     let released = match write(&app, caller.clone(), None, command).await?.result {
         Ok(Effect::Claimed(released)) => released,
         _ => Vec::new(),
     };
-    Ok(Json(changed(&app, &caller, &released)))
+    let warning = |PlannedMachine {
+                       machine, detail, ..
+                   }: &PlannedMachine| {
+        format!(
+            "machine `{machine}` is not released, because {detail}; an operator can run `muster machines release {machine}`"
+        )
+    };
+    caller
+        .use_warnings
+        .add(spared.iter().map(warning).collect());
+    let mut answer = changed(&app, &caller, &released);
+    if caller.dry_run.is_some() {
+        answer.plan = app.cluster.read(|state| {
+            released
+                .iter()
+                .map(|machine| view::overwritten(state, *machine))
+                .chain(spared)
+                .collect()
+        });
+    }
+    Ok(Json(answer))
+}
+
+/// The machines that a release by holder leaves out, because they are no longer the holder's to erase.
+fn spared_by(
+    rights: &Rights,
+    state: &muster_storage::State,
+    command: &Command,
+) -> Vec<PlannedMachine> {
+    let Command::Claim(command) = command else {
+        return Vec::new();
+    };
+    let ClaimCommand::Release {
+        machines,
+        holder: Some(holder),
+        claim,
+    } = &**command
+    else {
+        return Vec::new();
+    };
+    let named = state
+        .named_by_release(machines, Some(holder), *claim)
+        .into_iter();
+    named
+        .filter(|pooled| !pooled.is_held() && visible::pooled(rights, state, pooled))
+        .filter_map(|pooled| {
+            Some(view::spared(
+                state,
+                pooled.machine,
+                state.why_operator_releases(pooled)?,
+            ))
+        })
+        .collect()
 }
 
 fn release_command(app: &App, caller: &Caller, release: Release) -> Result<Command, Problem> {
@@ -198,5 +257,6 @@ fn page<'a>(
         page: Page::whole(items, state.revision()),
         warnings: Vec::new(),
         release_problems: Vec::new(),
+        plan: Vec::new(),
     }
 }

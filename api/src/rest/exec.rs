@@ -54,6 +54,7 @@ async fn exec(
         machines: asked.machines,
         at_once: asked.at_once,
         skip_unavailable: asked.skip_unavailable,
+        skip: asked.skip,
         ..NewJob::default()
     };
     order::place(app, caller, new, Some(task)).await.map(Json)

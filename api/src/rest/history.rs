@@ -2,6 +2,7 @@
 //! the journal.
 
 mod adapt;
+pub mod deleted_secrets;
 mod leases;
 mod restore;
 mod versions;

@@ -74,6 +74,7 @@ fn handlers() -> Handlers {
         files::isos::bind,
         files::uploads::bind,
         history::bind,
+        history::deleted_secrets::bind,
         jobs::bind,
         jobs::agents::bind,
         jobs::files::bind,

@@ -124,7 +124,9 @@ fn tag(route: &Route) -> &str {
         "import" if route.path.ends_with("/leases") => "leases",
         "dhcp" => "leases",
         "setup" => "subnets",
-        "boot" | "boots" | "discovered" | "hosts" | "import" | "marks" => "machines",
+        "boot" | "boots" | "discovered" | "hosts" | "import" | "marks" | "deleted-secrets" => {
+            "machines"
+        }
         "built-in" => "content",
         "pooled" | "pool-usage" => "claims",
         "exec" => "jobs",

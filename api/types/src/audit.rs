@@ -83,6 +83,10 @@ pub struct Revert {
 #[derive(Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Undelete {
+    /// For a machine: also bring back its BMC password and its secure params, if they are still kept. If it was created
+    /// anew meanwhile, it gets those that it lacks, and with `force` all of them. This needs the permission `secrets`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub with_secrets: bool,
     /// The secret of a webhook or the private key of a certificate.
     #[serde(default)]
     pub secret: Option<String>,

@@ -10,6 +10,7 @@ use serde_json::{Value, json};
 
 use crate::endpoint::Needs::OfKind;
 use crate::endpoint::{Dry, Endpoint, post};
+use crate::lifecycle::PlannedMachine;
 use crate::machines::LabelChanges;
 use crate::objects::is_kind;
 use crate::resource::Resource;
@@ -62,6 +63,7 @@ impl<T: JsonSchema> JsonSchema for Bulk<T> {
 }
 
 /// Which objects to change. Give `where`, `label` or `keys`. If you give several, all of them must be true.
+/// `where` and `label` skip machines in maintenance, unless `where` asks for them, as `status=maintenance` does.
 #[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Selector {
@@ -209,6 +211,8 @@ answers! {
         pub reason?: Option<String> = "macs: a machine needs at least one MAC",
         /// In a dry run: what would change.
         pub changes?: Option<Vec<Difference>>,
+        /// What an install does to its disk, or why a request skips it.
+        pub plan?: Option<PlannedMachine>,
         /// Warnings and the trial.
         #[serde(flatten)]
         pub told: Told,

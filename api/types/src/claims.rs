@@ -9,6 +9,7 @@ use serde_json::{Value, json};
 
 use crate::endpoint::Needs::{Anywhere, Right};
 use crate::endpoint::{Dry, Endpoint, get, post};
+use crate::lifecycle::PlannedMachine;
 use crate::machines::{Install, UUID};
 pub use crate::machines::{PoolState, PooledMachine};
 use crate::power::PowerOrder;
@@ -28,6 +29,10 @@ endpoints! {
     /// Give the claims of a holder to another user, without erasing their machines. The claims get a new `id`.
     pub const TRANSFER_CLAIMS: Endpoint<PooledMachinePage, ClaimTransfer> =
         post("/claims/transfer", Right(Verb::Write, Scope::POOLS)).dry(Dry::OwnAnswer).refuses(&[404, 423]);
+    /// Install the machines of a claim again, with new inputs. This erases their OS disks, and no others. Needs `claim` on
+    /// the pool, or `write` for the claims of others.
+    pub const REBUILD_CLAIM: Endpoint<Claim, Rebuild> =
+        post("/claims/rebuild", Anywhere(Verb::Read)).dry(Dry::OwnAnswer).refuses(&[404, 423]);
     /// Who holds which machines, and since when.
     pub const LIST_CLAIMS: Endpoint<Page<Claim>, (), ClaimsQuery> = get("/claims", Anywhere(Verb::Read));
     /// Give machines back, which runs the workflow of their pool. Needs `claim` on the pool, or `write` for those of others.
@@ -96,6 +101,42 @@ pub struct NewClaim {
     /// After how many seconds a new claim expires, which releases its machines. Default: the pool's `claim_ttl_secs`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ttl_secs: Option<u64>,
+}
+
+/// New inputs for a claim. Those that are left out stay as they are.
+#[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
+#[schemars(example = json!({"holder": "build-42", "bootenv": "debian"}))]
+#[serde(deny_unknown_fields)]
+pub struct Rebuild {
+    /// Its holder.
+    pub holder: String,
+    /// Its pool. It is needed only if the holder has claims on several.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub pool: Option<String>,
+    /// Only if it has this `id`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub claim: Option<u64>,
+    /// Install only these of its machines. Default: all that are not in maintenance.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub machines: Vec<String>,
+    /// Install the machines with this bootenv.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub bootenv: Option<String>,
+    /// Public SSH keys that replace those of the claim.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub ssh_keys: Vec<String>,
+    /// User data that replaces that of the claim.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub user_data: Option<String>,
+    /// Params that are added to those of the claim, or replace them.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub params: BTreeMap<String, Value>,
+    /// Remove the keys, the user data and the params that this request does not have.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub replace: bool,
+    /// Boot the machines that have BMCs from the network now.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub power: bool,
 }
 
 /// When a claim expires. Give either `ttl_secs` or `never`.
@@ -194,6 +235,8 @@ answers! {
         pub page: Page<PooledMachine>,
         /// After a change, which of them were in use, and what else to know.
         pub warnings?: Vec<String> = [IN_USE],
+        /// In the dry run of a release: what it does to each machine.
+        pub plan?: Vec<PlannedMachine>,
         /// After an offer, why their release could not run now.
         pub release_problems?: Vec<String> = ["`release` cannot run: bootenv `rescue` does not exist"],
     }
@@ -226,6 +269,8 @@ answers! {
         pub machines: Vec<ClaimedMachine>,
         /// In the answer to the request: what the checks of the bootenv warn about.
         pub warnings?: Vec<String> = [CHECK_WARNING],
+        /// In the answer to a rebuild: what it does to each machine.
+        pub plan?: Vec<PlannedMachine>,
     }
 
     /// A machine of a claim. What you may not read is empty.
@@ -248,6 +293,10 @@ answers! {
         pub install?: Option<Install>,
         /// Its latest power action since it was claimed.
         pub power?: Option<PowerOrder>,
+        /// True until the claim workflow of its pool has succeeded. Its install and its power action come afterwards.
+        pub preparing?: Option<bool>,
+        /// Set if that workflow has failed.
+        pub preparation_failure?: Option<String> = "the claim workflow has not succeeded",
     }
 
     /// How the machines of a pool are used.
@@ -256,7 +305,7 @@ answers! {
         pub pool: String = "ci",
         /// How many can be claimed now.
         pub free: usize = 12,
-        /// How many have no holder, but are locked, in a job or being installed.
+        /// How many have no holder, but cannot be claimed: locked, in a job, in maintenance, retired, and so on.
         pub busy: usize = 0,
         /// How many have a holder.
         pub held: usize = 3,

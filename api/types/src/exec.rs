@@ -33,4 +33,8 @@ pub struct NewCommand {
     /// `skipped`. It is refused if no machine is left.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub skip_unavailable: bool,
+    /// Items of `machines` to leave out in any case, such as those in maintenance or those that a dry run has skipped. The
+    /// job lists them in `skipped`. It is refused in the same cases.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub skip: Vec<String>,
 }

@@ -65,9 +65,24 @@ pub const IN_USE: &str = "in_use";
 /// Whether a machine has its bootenv from a job.
 pub const BOOTENV_BY_JOB: &str = "bootenv_by_job";
 
+/// Where a machine stands.
+pub const STATUS: &str = "status";
+
+/// Why it has that status.
+pub const STATUS_REASON: &str = "status_reason";
+
+/// What is on its OS disk.
+pub const DISK: &str = "disk";
+
+/// Set while it is in maintenance.
+pub const MAINTENANCE: &str = "maintenance";
+
+/// Set if it is retired.
+pub const RETIRED: &str = "retired";
+
 /// Fields of a machine that follow from its leases, its install and what it reports. Answers have them only on request,
 /// so that they neither change an ETag nor get into a file.
-pub const DERIVED: [(&str, &str); 10] = [
+pub const DERIVED: [(&str, &str); 15] = [
     (
         "address",
         "The address that its name stands for: a leased one, or else a reserved one",
@@ -99,6 +114,11 @@ pub const DERIVED: [(&str, &str); 10] = [
         BOOTENV_BY_JOB,
         "Whether a step `boot` of its job or its release has set its bootenv, which is then not configuration",
     ),
+    (STATUS, "Where it stands. Later versions may add values"),
+    (STATUS_REASON, "Why it has its status, for people"),
+    (DISK, "What is on its OS disk"),
+    (MAINTENANCE, "Set while it is in maintenance"),
+    (RETIRED, "Set if it is retired"),
 ];
 
 /// The value at a path, or null. A path through a list gives a list, unless it has the number of one item.

@@ -13,6 +13,7 @@ use crate::cluster::Nothing;
 use crate::endpoint::Media::File;
 use crate::endpoint::Needs::{OfKind, Right};
 use crate::endpoint::{Dry, Endpoint, Needs, delete, get, post};
+use crate::lifecycle::PlannedMachine;
 use crate::values::{DIGEST, Done, Page, REVISION, Raw, Time};
 
 const READS: Needs = Right(Verb::Read, Scope::MACHINES);
@@ -119,6 +120,10 @@ pub struct NewJob {
     /// `skipped`. It is refused if a step depends on the whole selection, or if no machine is left.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub skip_unavailable: bool,
+    /// Items of `machines` to leave out in any case, such as those in maintenance or those that a dry run has skipped. The
+    /// job lists them in `skipped`. It is refused in the same cases.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub skip: Vec<String>,
 }
 
 /// The name of the field `skip_unavailable`, as problems have it.
@@ -161,7 +166,7 @@ words! {
     /// Why a job runs without a machine.
     pub enum SkipReason {
         Locked = "locked", InJob = "in_job", Installing = "installing", NoAgent = "no_agent", AgentSilent = "agent_silent",
-        Unknown = "unknown",
+        Maintenance = "maintenance", Firmware = "firmware", Unknown = "unknown",
     }
 }
 
@@ -202,17 +207,19 @@ answers! {
         pub preview?: Vec<Preview>,
         /// Only in the answer to a request: what may be a mistake in it.
         pub warnings?: Vec<String>,
-        /// Only in the answer to a request with `skip_unavailable`: the machines that are not in the job.
+        /// The requested machines that it has left out.
         pub skipped?: Vec<SkippedMachine>,
+        /// In a dry run: the machines that it would install or erase.
+        pub plan?: Vec<PlannedMachine>,
     }
 
     /// A machine that was requested for a job, and was unavailable.
     pub struct SkippedMachine {
         /// Name of the machine.
         pub machine: String = "m2",
-        /// The items of `machines` in the request that mean it.
+        /// In the answer to the request: the items of its `machines` that mean it.
         pub keys: Vec<String> = ["m2"],
-        /// Why it was skipped. `unknown` in the answer to a request that was repeated with its idempotency key.
+        /// Why it was skipped. `unknown` if it was in `skip` and is available, or if the cluster could not record the reason.
         pub reason: SkipReason,
         /// The same for people, with what to do.
         pub detail: String = "it is locked; run `muster machines unlock m2`",

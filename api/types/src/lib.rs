@@ -30,6 +30,7 @@ pub mod headers;
 pub mod health;
 pub mod jobs;
 pub mod leases;
+pub mod lifecycle;
 pub mod limits;
 pub mod liveness;
 pub mod machines;

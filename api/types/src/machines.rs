@@ -222,9 +222,9 @@ answers! {
         pub holder: Option<String> = "build-42",
         /// The user who has claimed it.
         pub user: Option<String> = "deploy",
-        /// The job of its release.
+        /// The job of its release, or that of its claim workflow.
         pub job: Option<u64> = 7,
-        /// Why its release has failed, or why it was withdrawn or set aside.
+        /// Why that job has failed, why it was withdrawn or set aside, or why claims do not get it.
         pub why: Option<String> = "the job was cancelled",
         /// True if this is from before a restore, so that the machine may have a new holder.
         pub restored?: Option<bool>,
@@ -232,6 +232,8 @@ answers! {
         pub expires_at?: Option<Time>,
         /// True if it is free, but claimed last because its install has failed.
         pub set_aside?: Option<bool>,
+        /// True if it is held, and the claim workflow of its pool has not succeeded yet.
+        pub preparing?: Option<bool>,
     }
 
     /// A machine as other tools need it. What you may not read is empty.

@@ -3,12 +3,14 @@
 use muster_model::ObjectKind::{
     Artifact, Bootenv, Certificate, Machine, Medium, Param, Template, User,
 };
+use muster_model::state::MachineStatus;
 use schemars::{JsonSchema, SchemaGenerator};
 use serde_json::{Value, json};
 
 use crate::cluster::Node;
 use crate::fields::DERIVED;
 use crate::leases::Lease;
+use crate::lifecycle::{DiskState, ServiceNote};
 use crate::machines::Phase;
 use crate::objects::{
     InContent, OfArtifact, OfCertificate, OfMachine, OfMedium, OfUser, Stored, Usable,
@@ -59,10 +61,18 @@ pub fn searchable(resource: Resource) -> Value {
             json!({"type": "array", "items": {"type": "string"}, "examples": [["free in pool `ci`"]]}),
             json!({"type": "boolean"}),
         ];
+        let of_lifecycle = [
+            json!({"type": "string", "enum": MachineStatus::ALL.map(MachineStatus::word), "examples": ["installed"]}),
+            json!({"type": "string", "examples": ["debian, attempt 1 of 3"]}),
+            DiskState::json_schema(generator).to_value(),
+            ServiceNote::json_schema(generator).to_value(),
+            ServiceNote::json_schema(generator).to_value(),
+        ];
         let schemas = [address, addresses6]
             .into_iter()
             .chain(others)
-            .chain(of_uses);
+            .chain(of_uses)
+            .chain(of_lifecycle);
         for ((name, about), mut field) in DERIVED.into_iter().zip(schemas) {
             field["description"] = format!("{about}.").into();
             add_example(&mut field);

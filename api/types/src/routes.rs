@@ -38,6 +38,7 @@ pub static ROUTES: LazyLock<Vec<Route>> = LazyLock::new(|| {
         audit::ENDPOINTS,
         bulk::ENDPOINTS,
         crate::claims::ENDPOINTS,
+        crate::lifecycle::ENDPOINTS,
         cluster::ENDPOINTS,
         crate::consoles::ENDPOINTS,
         discovery::ENDPOINTS,

@@ -5,6 +5,7 @@ use schemars::json_schema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
+use crate::lifecycle::PlannedMachine;
 use crate::problem::{Code, ProblemReason};
 use crate::values::{Fields, REVISION};
 
@@ -116,6 +117,8 @@ answers! {
         pub items: Vec<Difference>,
         /// Those of the warnings that say who loses something. Show them to a person before you write.
         pub hurts?: Vec<String> = [HURT],
+        /// The machines whose disks it would overwrite.
+        pub plan?: Vec<PlannedMachine>,
         /// The present revision of the cluster.
         pub revision: u64 = REVISION,
         /// Warnings and the trial.

@@ -234,7 +234,7 @@ pub enum Command {
     History(HistoryOptions),
     /// Write an earlier version of an object again. It keeps its present secrets.
     Revert(RevertOptions),
-    /// Create a deleted object again, without its secrets and tokens.
+    /// Create a deleted object again, without its tokens. Only a machine can get its secrets back.
     Undelete(UndeleteOptions),
     /// List and remove the nodes of the cluster.
     #[command(subcommand)]

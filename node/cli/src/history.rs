@@ -71,12 +71,23 @@ pub struct RevertOptions {
     #[arg(long, value_name = "REVISION")]
     if_match: Option<u64>,
     #[command(flatten)]
-    common: UndeleteOptions,
+    common: RestoreOptions,
 }
 
-/// What `undelete` takes, and `revert` too.
+/// What `undelete` takes.
 #[derive(Debug, Args)]
 pub struct UndeleteOptions {
+    #[command(flatten)]
+    common: RestoreOptions,
+    /// Also bring back the BMC password and the secure params of a machine, which are kept for 30 days by default. If it
+    /// exists again, it gets those that it lacks, and with --force all of them.
+    #[arg(long)]
+    with_secrets: bool,
+}
+
+/// What `undelete` and `revert` both take.
+#[derive(Debug, Args)]
+struct RestoreOptions {
     #[command(flatten)]
     object: Named,
     /// Read the secret of a webhook or the private key of a certificate from this file; `-` for
@@ -183,12 +194,19 @@ pub async fn revert(context: &Context, options: RevertOptions) -> Result<(), Err
 
 /// Creates a deleted object again.
 pub async fn undelete(context: &Context, options: UndeleteOptions) -> Result<(), Error> {
-    let secret = options.secret()?;
-    let call = options.object.call(&UNDELETE).body(&Undelete { secret });
-    options.write(context, call, "exists again").await
+    let UndeleteOptions {
+        common,
+        with_secrets,
+    } = options;
+    let secret = common.secret()?;
+    let call = common.object.call(&UNDELETE).body(&Undelete {
+        secret,
+        with_secrets,
+    });
+    common.write(context, call, "exists again").await
 }
 
-impl UndeleteOptions {
+impl RestoreOptions {
     fn asks(&self) -> bool {
         !self.yes && !self.mode.dry_run && confirm::can_ask()
     }

@@ -293,6 +293,9 @@ async fn show(context: &Context, job: &Job) -> Result<(), Error> {
             job.id
         );
     }
+    for skipped in &job.skipped {
+        head += &format!("Skipped {}: {}\n", skipped.machine, skipped.detail);
+    }
     if let Some(steps) = steps::table(job, &all) {
         head += &format!("\n{steps}");
     }

@@ -14,8 +14,10 @@ mod firmware_update;
 mod health;
 mod import;
 mod install;
+mod lifecycle;
 mod pools;
 mod power;
+mod rebuild;
 mod release;
 
 use std::collections::BTreeMap;
@@ -116,6 +118,23 @@ pub enum MachineVerb {
     ///
     /// The former user's pending installs and power actions are cancelled. Logins on the machines stay as they are.
     Transfer(claim_changes::TransferOptions),
+    /// Install the machines of a claim again, with a new OS, keys, user data or params.
+    ///
+    /// This erases their OS disks. They keep their claim, their addresses and their other disks. Inputs that you do not
+    /// give stay as they are.
+    Rebuild(Box<rebuild::RebuildOptions>),
+    /// Take machines out of service for a repair, or put them back.
+    ///
+    /// A machine in maintenance gets no new claim, is skipped by commands with -l or --where, and raises no hardware
+    /// alert. All commands still work if they name it.
+    #[command(subcommand)]
+    Maintenance(lifecycle::MaintenanceVerb),
+    /// Never hand machines out again. They finish their claims, and their releases erase them.
+    Retire(lifecycle::RetireOptions),
+    /// List the deleted machines whose secrets `muster undelete --with-secrets` can still bring back.
+    Deleted,
+    /// Delete the kept secrets of deleted machines now.
+    PurgeSecrets(lifecycle::PurgeOptions),
     /// Give claimed machines back to their pools.
     ///
     /// This runs the workflow of the pool, which by default erases all disks. A machine is free again when that has
@@ -248,6 +267,11 @@ pub async fn run(context: &Context, verb: MachineVerb) -> Result<(), Error> {
         MachineVerb::Claim(options) => claim::run(context, *options).await,
         MachineVerb::Extend(options) => claim_changes::extend(context, options).await,
         MachineVerb::Transfer(options) => claim_changes::transfer(context, options).await,
+        MachineVerb::Rebuild(options) => rebuild::run(context, *options).await,
+        MachineVerb::Maintenance(verb) => lifecycle::maintenance(context, verb).await,
+        MachineVerb::Retire(options) => lifecycle::retire(context, options).await,
+        MachineVerb::Deleted => lifecycle::deleted(context).await,
+        MachineVerb::PurgeSecrets(options) => lifecycle::purge_secrets(context, options).await,
         MachineVerb::Release(options) => release::run(context, options).await,
         MachineVerb::Claims(options) => pools::claims(context, options).await,
         MachineVerb::Pools => pools::usage(context).await,

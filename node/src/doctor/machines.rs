@@ -80,7 +80,7 @@ fn expiring(state: &State) -> Vec<ExpiringClaim> {
 
 fn faulty(state: &State) -> BTreeMap<HealthLevel, Vec<String>> {
     let mut faulty = BTreeMap::<_, Vec<String>>::new();
-    for health in state.all_hardware_health() {
+    for health in state.health_in_service() {
         if let Some(level) = health.level().filter(|level| *level != HealthLevel::Ok)
             && let Some(machine) = state.machine_with_uuid(health.machine)
         {

@@ -2,12 +2,14 @@
 
 mod claims;
 mod jobs;
+mod lifecycle;
 mod machines;
 mod old_lease;
 mod outcome;
 
-pub use claims::{ClaimCommand, ClaimOrder};
+pub use claims::{ClaimCommand, ClaimOrder, RebuildOrder};
 pub use jobs::{Admission, JobCommand, JobOrder, Steering, StepReport};
+pub use lifecycle::LifecycleCommand;
 pub use machines::{Claimant, DiscoveryCommand, MachineRename, PowerCommand};
 pub use old_lease::OldLease;
 pub use outcome::{Effect, Outcome, Rejection, TokenUse};
@@ -448,6 +450,8 @@ pub enum Command {
     },
     /// A write about machines in pools. Since schema 6.
     Claim(Box<ClaimCommand>),
+    /// A write about maintenance, retirement or a deleted machine. Since schema 8.
+    Lifecycle(Box<LifecycleCommand>),
 }
 
 impl From<ClaimCommand> for Command {

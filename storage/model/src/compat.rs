@@ -107,6 +107,12 @@ features! {
     UnusableDisks = 8,
     /// A job can run without seeing reservations.
     HiddenReservations = 8,
+    /// What is on a disk is stored, and a deleted machine's secrets are kept for a while.
+    Lifecycle = 8,
+    /// A former holder, and one from before a restore, cannot erase a machine. Claims take unhealthy machines last.
+    GuardedClaims = 8,
+    /// A job records the machines that it has left out.
+    SkippedTargets = 8,
 }
 
 impl State {

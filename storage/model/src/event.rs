@@ -5,8 +5,8 @@ use uuid::Uuid;
 
 use crate::command::Actor;
 use crate::{
-    Alert, BootReport, BootStep, Install, JobStatus, Lease, LeaseState, Lock, Mac, Member, Object,
-    Pooled, Power, Revision, RunChange, Timestamp,
+    Alert, BootReport, BootStep, Install, JobStatus, Lease, LeaseState, Lifecycle, Lock, Mac,
+    Member, Object, Pooled, Power, Revision, RunChange, Timestamp,
 };
 
 /// One change in the state, with the revision that made it.
@@ -86,11 +86,13 @@ pub enum Subject {
     Run(RunChange),
     /// A machine in a pool. Since schema 6.
     Pooled(Box<Pooled>),
+    /// The maintenance or the retirement of a machine. Since schema 8.
+    Lifecycle(Box<Lifecycle>),
 }
 
 impl Subject {
     /// The words of [`Subject::kind`] for subjects that are not objects.
-    pub const OTHER_KINDS: [&str; 14] = [
+    pub const OTHER_KINDS: [&str; 15] = [
         "lease",
         "node",
         "report",
@@ -105,6 +107,7 @@ impl Subject {
         "job",
         "run",
         "claim",
+        "lifecycle",
     ];
 
     /// The word for its kind, as in the API.
@@ -125,6 +128,7 @@ impl Subject {
             Self::Job(_) => "job",
             Self::Run(_) => "run",
             Self::Pooled(_) => "claim",
+            Self::Lifecycle(_) => "lifecycle",
         }
     }
 
@@ -145,6 +149,7 @@ impl Subject {
             Self::Hardware(machine) => machine.to_string(),
             Self::Job(status) => status.job.to_string(),
             Self::Run(run) => run.machine.to_string(),
+            Self::Lifecycle(lifecycle) => lifecycle.machine.to_string(),
             Self::Pooled(pooled) => pooled.machine.to_string(),
         }
     }

@@ -22,6 +22,7 @@ mod health;
 mod install;
 mod job;
 mod lease;
+mod lifecycle;
 mod member;
 mod power;
 mod sealed;
@@ -35,7 +36,8 @@ pub use bmc_change::{
     BIOS_PARAM, BiosSettings, BmcChange, ChangeNote, FirmwareUpdate, is_bios_password,
 };
 pub use claim::{
-    ClaimCreation, ClaimExpiry, MachineClaim, PoolExit, PoolPhase, Pooled, UnerasedMachine,
+    ClaimCreation, ClaimExpiry, Handover, MachineClaim, PoolExit, PoolPhase, Pooled,
+    UnerasedMachine,
 };
 pub use discovery::{
     Discovered, DiscoveryReport, FormerMark, HardwareChange, Inventory, MarkSelection, Tally,
@@ -52,9 +54,11 @@ pub use install::{
 };
 pub use job::{
     Block, Choice, Delegation, Failure, Job, JobPhase, JobStatus, JobStep, Log, NextAction, Output,
-    OutputValue, ReturnedFile, Run, RunChange, RunPhase, Start, StepOutcome, StepResult, Work,
+    OutputValue, ReturnedFile, Run, RunChange, RunPhase, SkippedTarget, Start, StepOutcome,
+    StepResult, Work,
 };
 pub use lease::{ClientKey, Lease, LeaseRule, LeaseState};
+pub use lifecycle::{DeletedMachine, DiskContents, DiskState, Lifecycle, ServiceNote};
 pub use member::{Identifier, JoinToken, Member};
 pub use power::{
     Batch, BmcCause, BmcIdentity, BmcProblem, Power, PowerAction, PowerOrder, PowerPhase,

@@ -138,3 +138,13 @@ pub fn is_host_name(name: &str) -> bool {
     let address = name.contains('.') && name.split('.').all(digits);
     name.len() <= 253 && name.split('.').all(part) && !address
 }
+
+/// Checks the reason of a lock, a maintenance or a retirement.
+pub(crate) fn check_reason(reason: &str) -> Result<(), Rejection> {
+    const BYTES_MAX: usize = 255;
+    if reason.len() > BYTES_MAX || reason.chars().any(char::is_control) {
+        let problem = format!("can have at most {BYTES_MAX} bytes, on one line");
+        return Err(invalid("reason", &problem));
+    }
+    Ok(())
+}

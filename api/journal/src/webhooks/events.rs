@@ -31,6 +31,15 @@ const OTHERS: &[(&str, &[&str])] = &[
     ),
     ("lock", &["created", "deleted"]),
     (
+        "lifecycle",
+        &[
+            "maintenance_started",
+            "maintenance_ended",
+            "retired",
+            "unretired",
+        ],
+    ),
+    (
         "claim",
         &[
             "offered",
@@ -38,6 +47,7 @@ const OTHERS: &[(&str, &[&str])] = &[
             "claimed",
             "extended",
             "transferred",
+            "rebuilt",
             "expired",
             "released",
             "freed",

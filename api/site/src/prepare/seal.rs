@@ -11,6 +11,7 @@ use muster_storage::model::{Bmc, HIDDEN, Object, ObjectKind, ParamsMut, Record, 
 use muster_storage::state::{Kept, Owner, value_in};
 use muster_storage::{Command, State, command::PutMode};
 use muster_types::{Code, Problem};
+use serde::de::DeserializeOwned;
 use serde_json::Value;
 
 use crate::cluster_error::OrProblem as _;
@@ -217,7 +218,7 @@ pub fn resealed(keyring: &Keyring, sealed: &Sealed, place: &str) -> Result<Seale
 /// Decrypts the secret of a webhook, the private key of a certificate, or the password of a controller.
 pub fn open_secret(cluster: &Cluster, object: &Object) -> Result<String, Problem> {
     let name = muster_input::secret_field(object.kind()).unwrap_or(Bmc::SEALED_NAME);
-    open_text(cluster, object, name)
+    open_value(cluster, object, name)
 }
 
 /// Decrypts the headers of a webhook, and returns their names and values.
@@ -228,13 +229,18 @@ pub fn open_headers(
     let object = Object::Webhook(webhook.clone());
     let mut headers = Vec::new();
     for (name, _) in webhook.sealed_headers() {
-        let value = open_text(cluster, &object, &Webhook::sealed_name(name))?;
+        let value = open_value(cluster, &object, &Webhook::sealed_name(name))?;
         headers.push((name.to_owned(), value));
     }
     Ok(headers)
 }
 
-fn open_text(cluster: &Cluster, object: &Object, name: &str) -> Result<String, Problem> {
+/// Decrypts the secret with this name.
+pub fn open_value<T: DeserializeOwned>(
+    cluster: &Cluster,
+    object: &Object,
+    name: &str,
+) -> Result<T, Problem> {
     let (kind, key) = (object.kind(), object.key());
     let unreadable = || {
         Problem::new(

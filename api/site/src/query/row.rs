@@ -85,6 +85,11 @@ impl Field {
                     | fields::HARDWARE
                     | fields::IN_USE
                     | fields::BOOTENV_BY_JOB
+                    | fields::STATUS
+                    | fields::STATUS_REASON
+                    | fields::DISK
+                    | fields::MAINTENANCE
+                    | fields::RETIRED
                     | AGENT
             ) | (Resource::Leases, "machine" | "node")
                 | (
@@ -334,7 +339,7 @@ fn of_machine(state: &State, machine: &Machine, name: &str) -> Option<Value> {
                 .max()
                 .map(view::time)
         }
-        _ => return None,
+        _ => return view::lifecycle_field(state, machine, name),
     };
     Some(value.unwrap_or_default())
 }

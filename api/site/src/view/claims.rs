@@ -1,7 +1,7 @@
 //! The JSON form of the machines of pools.
 
 use muster_storage::State;
-use muster_storage::model::{PoolPhase, Pooled};
+use muster_storage::model::{MachinePool, PoolPhase, Pooled};
 use muster_types::claims::{PoolUsage, PooledMachine};
 
 /// Where a machine stands in its pool.
@@ -18,7 +18,8 @@ pub fn pooled(state: &State, pooled: &Pooled) -> PooledMachine {
         holder: pooled.holder.clone(),
         user: pooled.user.as_ref().map(|it| it.0.clone()),
         job: pooled.job,
-        why: why(pooled),
+        why: why(state, pooled),
+        preparing: pooled.handover.map(|_| true),
         restored: state.is_restored(pooled).then_some(true),
         expires_at: claim
             .and_then(|claim| claim.expiry)
@@ -27,8 +28,22 @@ pub fn pooled(state: &State, pooled: &Pooled) -> PooledMachine {
     }
 }
 
-fn why(pooled: &Pooled) -> Option<String> {
+fn why(state: &State, pooled: &Pooled) -> Option<String> {
+    if pooled.phase == PoolPhase::Free
+        && !pooled.is_withdrawn
+        && let Some(why) = state.why_unwanted(pooled)
+    {
+        return Some(format!("no claim gets it, because it is {why}"));
+    }
+    let claim_workflow = state
+        .get::<MachinePool>(&pooled.pool)
+        .and_then(|pool| pool.claim_workflow.as_ref());
     match &pooled.failed_install {
+        Some(workflow) if pooled.is_set_aside() && Some(workflow) == claim_workflow => {
+            Some(format!(
+                "set aside and claimed last, because workflow `{workflow}` has failed on it; fix the cause, and offer it again"
+            ))
+        }
         Some(bootenv) if pooled.is_set_aside() => Some(format!(
             "set aside and claimed last, because its install of `{bootenv}` has failed; fix the cause, and offer it again"
         )),

@@ -49,7 +49,18 @@ pub fn job(state: &State, job: &Job, status: &JobStatus) -> api::Job {
         ended_at: (!status.phase.is_open()).then(|| status.since.into()),
         preview: Vec::new(),
         warnings: Vec::new(),
-        skipped: Vec::new(),
+        skipped: job.skipped.iter().map(skipped_machine).collect(),
+        plan: Vec::new(),
+    }
+}
+
+/// A machine that a job has left out.
+pub fn skipped_machine(skipped: &model::SkippedTarget) -> api::SkippedMachine {
+    api::SkippedMachine {
+        machine: skipped.name.clone(),
+        keys: Vec::new(),
+        reason: skipped.reason.as_str().into(),
+        detail: skipped.detail.clone(),
     }
 }
 

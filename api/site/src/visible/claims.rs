@@ -72,6 +72,7 @@ pub fn claim(
             .map(|(machine, pooled)| claimed(rights, state, machine, pooled))
             .collect(),
         warnings: Vec::new(),
+        plan: Vec::new(),
     })
 }
 
@@ -89,6 +90,8 @@ fn claimed(rights: &Rights, state: &State, machine: &Machine, pooled: &Pooled) -
     let mut shown = ClaimedMachine {
         name: machine.name.clone(),
         uuid: machine.uuid.to_string(),
+        preparing: pooled.handover.map(|_| true),
+        preparation_failure: Some(pooled.why.clone()).filter(|why| !why.is_empty()),
         ..ClaimedMachine::default()
     };
     if reads("address") {
@@ -103,6 +106,10 @@ fn claimed(rights: &Rights, state: &State, machine: &Machine, pooled: &Pooled) -
     shown
         .labels
         .retain(|name, _| reads(&format!("labels.{name}")));
+    // Those of the claim workflow are not what the holder waits for.
+    if pooled.handover.is_some() {
+        return shown;
+    }
     if reads(INSTALL) {
         let install = state
             .install(machine.uuid)

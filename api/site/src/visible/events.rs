@@ -6,7 +6,7 @@ use muster_storage::journal::{Act, JournalEntry};
 use muster_storage::model::{AlertKind, Object, ObjectKind};
 use muster_storage::{Change, Revision, State, Timestamp};
 use muster_types::events::Event;
-use muster_types::fields::{CLAIM, HARDWARE, HEALTH, INSTALL, LOCKED, POWER};
+use muster_types::fields::{CLAIM, HARDWARE, HEALTH, INSTALL, LOCKED, MAINTENANCE, POWER, RETIRED};
 use serde_json::Value;
 use uuid::Uuid;
 
@@ -117,6 +117,9 @@ pub fn subject(
         }
         Subject::Member(_) | Subject::Schema(_) => all(rights, Scope::Cluster),
         Subject::Install(it) => part(it.machine, INSTALL),
+        Subject::Lifecycle(changed) => {
+            part(changed.machine, MAINTENANCE) && part(changed.machine, RETIRED)
+        }
         Subject::Lock(it) => part(it.machine, LOCKED),
         Subject::Pooled(it) => part(it.machine, CLAIM),
         Subject::Power(it) => part(it.machine, POWER),
@@ -203,6 +206,7 @@ fn part_of_machine(act: &Act) -> Option<&'static str> {
         ("install", _) => Some(INSTALL),
         ("power", _) => Some(POWER),
         ("run" | "agent", _) | ("job", None) => Some(JOBS),
+        ("lifecycle", _) => Some(MAINTENANCE),
         ("lock", _) => Some(LOCKED),
         ("claim", _) => Some(CLAIM),
         _ => None,
@@ -238,7 +242,7 @@ fn as_recorded(rights: &Rights, act: &Act) -> bool {
 pub fn scopes_of(kind: &str) -> Vec<Scope> {
     match kind {
         "install" | "lock" | "report" | "step" | "power" | "discovered" | "hardware" | "job"
-        | "run" | "agent" | "claim" => {
+        | "run" | "agent" | "claim" | "lifecycle" => {
             vec![Scope::MACHINES]
         }
         "alert" => vec![
@@ -268,6 +272,7 @@ pub fn machine_of(subject: &Subject) -> Option<Uuid> {
         Subject::Lease(it) => it.machine,
         Subject::Report(it) => Some(it.machine),
         Subject::Install(it) => Some(it.machine),
+        Subject::Lifecycle(changed) => Some(changed.machine),
         Subject::Lock(it) => Some(it.machine),
         Subject::Pooled(it) => Some(it.machine),
         Subject::Step(it) => Some(it.machine),

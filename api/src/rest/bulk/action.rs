@@ -2,19 +2,20 @@
 
 use muster_input::Draft;
 use muster_input::read::Node;
-use muster_site::dhcp_notes;
 use muster_site::prepare::{self, Proposed, Warning};
 use muster_site::query::Item;
+use muster_site::view;
 use muster_storage::access::Rights;
-use muster_storage::command::{PowerCommand, PutMode};
+use muster_storage::command::{LifecycleCommand, PowerCommand, PutMode};
 use muster_storage::model::{
-    Batch, BmcChange, InstallPhase, LeaseState, Machine, Object, ObjectKind, PowerAction,
-    PowerPhase, Record,
+    Batch, BmcChange, LeaseState, Listed as _, Machine, Object, ObjectKind, PowerAction, Record,
+    ServiceNote,
 };
-use muster_storage::{Command, Revision};
+use muster_storage::{Command, Revision, State};
 use muster_types::bulk::{
     BiosAll, DeleteAll, FirmwareAll, InstallAll, LabelAll, PatchAll, PowerAll,
 };
+use muster_types::lifecycle::{IN_MAINTENANCE, MaintainAll, PlannedMachine, RetireAll};
 use muster_types::query::Force;
 use muster_types::resource::Resource;
 use muster_types::{Code, Problem};
@@ -23,7 +24,7 @@ use super::super::write::permit;
 use crate::App;
 use crate::rest::machines::bios::wanted_bios;
 use crate::rest::machines::installs::labelling;
-use crate::rest::machines::{boot_iso, redfish};
+use crate::rest::machines::redfish;
 use crate::rest::objects::patch::Patch;
 use crate::rest::write::trial::{self, Report};
 
@@ -34,6 +35,10 @@ pub enum Action {
     Install(InstallAll, Option<Batch>),
     Power(PowerRequest, Batch),
     Label(LabelAll),
+    /// With the reason, or none to end it.
+    Maintain(Option<String>),
+    /// With the reason, or none to undo it.
+    Retire(Option<String>),
 }
 
 /// The power action that each machine gets.
@@ -77,6 +82,51 @@ pub struct Plan {
     pub if_match: Option<Revision>,
     pub report: Option<Report>,
     pub warnings: Vec<Warning>,
+    pub overwritten: Option<PlannedMachine>,
+}
+
+/// What becomes of one object.
+pub enum Decision {
+    Write(Box<Plan>),
+    /// It is already as it should be.
+    Unchanged,
+    Skip(PlannedMachine),
+}
+
+impl Plan {
+    /// These commands, if the object is still as it was selected.
+    pub fn new(record: &Record<Object>, commands: Vec<Command>) -> Self {
+        let unchanged = Command::Expect {
+            kind: record.object.kind(),
+            key: record.object.key(),
+            revision: record.revision,
+        };
+        Self::of(Command::Many([vec![unchanged], commands].concat()))
+    }
+
+    fn of(command: Command) -> Self {
+        Self {
+            command,
+            if_match: None,
+            report: None,
+            warnings: Vec::new(),
+            overwritten: None,
+        }
+    }
+
+    pub fn write_if(self, is_needed: bool) -> Decision {
+        if is_needed {
+            self.into()
+        } else {
+            Decision::Unchanged
+        }
+    }
+}
+
+impl From<Plan> for Decision {
+    fn from(plan: Plan) -> Self {
+        Self::Write(Box::new(plan))
+    }
 }
 
 /// The part of a request that is not its selector.
@@ -149,6 +199,24 @@ impl Change for LabelAll {
     }
 }
 
+impl Change for MaintainAll {
+    const VERB: &str = "maintenance";
+
+    fn action(_: Resource, body: Node) -> Result<Action, Problem> {
+        muster_input::read_as(body)
+            .map(|Self { reason, end }| Action::Maintain((!end).then_some(reason)))
+    }
+}
+
+impl Change for RetireAll {
+    const VERB: &str = "retire";
+
+    fn action(_: Resource, body: Node) -> Result<Action, Problem> {
+        muster_input::read_as(body)
+            .map(|Self { reason, undo }| Action::Retire((!undo).then_some(reason)))
+    }
+}
+
 impl Change for DeleteAll {
     const VERB: &str = "delete";
 
@@ -179,136 +247,155 @@ impl Change for PatchAll {
 }
 
 impl Action {
-    /// `None` if the item is already as it should be.
+    /// Says so if the item is a machine that is out of service for this action.
+    pub fn spares(&self, state: &State, item: &Item) -> Option<PlannedMachine> {
+        let Item::Object(record) = item else {
+            return None;
+        };
+        let machine = Machine::of(&record.object)?.uuid;
+        let why = match self {
+            Self::Maintain(_) | Self::Retire(_) => return None,
+            _ if state.maintenance(machine).is_some() => IN_MAINTENANCE,
+            Self::Install(..)
+                if state.retirement(machine).is_some() && state.claim_of(machine).is_none() =>
+            {
+                "it is retired"
+            }
+            _ => return None,
+        };
+        Some(view::spared(state, machine, why))
+    }
+
+    /// Permissions are checked also for an item that needs no change, or `unchanged` would tell that a guess is right.
     pub async fn plan(
         &self,
         app: &App,
         rights: &Rights,
         item: &Item,
         force: Force,
-    ) -> Result<Option<Plan>, Problem> {
+    ) -> Result<Decision, Problem> {
         match (self, item) {
-            (_, Item::Object(record)) => self.plan_object(app, rights, record, force).await,
+            (Self::Patch(patch), Item::Object(record)) => {
+                plan_patch(app, rights, record, patch, force).await
+            }
+            (Self::Delete, Item::Object(record)) => plan_delete(app, rights, record, force).await,
+            (Self::Install(order, batch), Item::Object(record)) => {
+                super::install::plan(app, rights, record, order, batch.as_ref(), force).await
+            }
+            (_, Item::Object(record)) => self.plan_command(app, rights, record),
             (Self::Delete, Item::Lease(record)) => {
                 let command = Command::EndLease {
                     address: record.object.address,
                 };
                 permit::command(app, rights, &command)?;
-                let is_needed = record.object.free || record.object.state == LeaseState::Bound;
-                Ok(is_needed.then_some(Plan {
-                    command,
+                let plan = Plan {
                     if_match: Some(record.revision),
-                    report: None,
-                    warnings: Vec::new(),
-                }))
+                    ..Plan::of(command)
+                };
+                Ok(plan.write_if(record.object.free || record.object.state == LeaseState::Bound))
             }
-            _ => Ok(None),
+            _ => Ok(Decision::Unchanged),
         }
     }
 
-    async fn plan_object(
+    /// The actions that are one command about a machine.
+    fn plan_command(
         &self,
         app: &App,
         rights: &Rights,
         record: &Record<Object>,
-        force: Force,
-    ) -> Result<Option<Plan>, Problem> {
-        let (kind, key) = (record.object.kind(), record.object.key());
-        let mut commands = vec![Command::Expect {
-            kind,
-            key: key.clone(),
-            revision: record.revision,
-        }];
-        let (mut report, mut warnings) = (None, Vec::new());
-        // Also for objects that need no change, or `unchanged` would tell that a guess is right.
-        let allowed = |command| permit::command(app, rights, &command).map(|()| command);
-        match (self, &record.object) {
-            (Self::Patch(patch), stored) => {
-                let settled = patch.applied_to(app, rights, kind, &key, force).await?;
-                if settled.object == *stored {
-                    return Ok(None);
-                }
-                report = trial::before_write(app, rights, settled.objects(), &[], force).await?;
-                warnings = warnings_of(app, rights, settled.objects(), &[]).await;
-                commands.extend(settled.before);
-                commands.push(Command::Put {
-                    object: settled.object,
-                    mode: PutMode::Replace,
-                });
-            }
-            (Self::Delete, _) => {
-                commands.push(allowed(Command::Delete {
-                    kind,
-                    key: key.clone(),
-                })?);
-                let deleted = [(kind, key)];
-                report = trial::before_write(app, rights, &[], &deleted, force).await?;
-                warnings = warnings_of(app, rights, &[], &deleted).await;
-            }
-            (Self::Power(request, batch), Object::Machine(machine)) => {
-                let order = request.command(app, rights, machine, batch)?;
+    ) -> Result<Decision, Problem> {
+        let Object::Machine(stored) = &record.object else {
+            return Ok(Decision::Unchanged);
+        };
+        let (machine, cluster) = (stored.uuid, &app.cluster);
+        let (command, is_needed) = match self {
+            Self::Power(request, batch) => {
+                let order = request.command(app, rights, stored, batch)?;
                 redfish::check(app, rights, &order)?;
-                commands.push(allowed(order.into())?);
-                if app
-                    .cluster
-                    .read(|state| state.power(machine.uuid).is_some_and(|it| it.had(batch)))
-                {
-                    return Ok(None);
-                }
+                (
+                    order.into(),
+                    !cluster
+                        .read(|state| state.power(machine).is_some_and(|power| power.had(batch))),
+                )
             }
-            (Self::Install(order, batch), Object::Machine(machine)) => {
-                commands.push(allowed(Command::OrderInstall {
-                    machine: machine.uuid,
-                    bootenv: order.bootenv.clone(),
-                    attempts: order.attempts,
-                })?);
-                if batch.is_some() {
-                    let netboot =
-                        PowerCommand::netboot(machine.uuid, order.virtual_media, batch.clone());
-                    redfish::check(app, rights, &netboot)?;
-                    commands.push(allowed(netboot.into())?);
-                }
-                if !is_needed(order, app, machine) {
-                    if !batch
-                        .as_ref()
-                        .is_some_and(|it| awaits_netboot(it, app, machine))
-                    {
-                        return Ok(None);
-                    }
-                    commands.retain(|it| !matches!(it, Command::OrderInstall { .. }));
-                }
-                if order.virtual_media {
-                    boot_iso::check(app, machine.uuid).await?;
-                } else {
-                    warnings = dhcp_notes::before_install(
-                        &app.cluster,
-                        rights,
-                        machine.uuid,
-                        &order.bootenv,
-                    );
-                }
-                report =
-                    trial::before_install(app, rights, machine.uuid, &order.bootenv, force).await?;
+            Self::Label(LabelAll { labels }) => {
+                let mut wanted = labels.0.iter();
+                (
+                    labelling(machine, labels),
+                    wanted.any(|(name, value)| stored.labels.get(name) != value.as_ref()),
+                )
             }
-            (Self::Label(LabelAll { labels }), Object::Machine(machine)) => {
-                commands.push(allowed(labelling(machine.uuid, labels))?);
-                if labels
-                    .0
-                    .iter()
-                    .all(|(name, value)| machine.labels.get(name) == value.as_ref())
-                {
-                    return Ok(None);
+            Self::Maintain(reason) => (
+                LifecycleCommand::Maintenance {
+                    machine,
+                    reason: reason.clone(),
                 }
-            }
-            (Self::Install(..) | Self::Power(..) | Self::Label(_), _) => return Ok(None),
-        }
-        Ok(Some(Plan {
-            command: Command::Many(commands),
-            if_match: None,
-            report,
-            warnings,
-        }))
+                .into(),
+                cluster.read(|state| {
+                    ServiceNote::changes(state.maintenance(machine), reason.as_deref())
+                }),
+            ),
+            Self::Retire(reason) => (
+                LifecycleCommand::Retirement {
+                    machine,
+                    reason: reason.clone(),
+                }
+                .into(),
+                cluster.read(|state| {
+                    ServiceNote::changes(state.retirement(machine), reason.as_deref())
+                }),
+            ),
+            Self::Patch(_) | Self::Delete | Self::Install(..) => return Ok(Decision::Unchanged),
+        };
+        permit::command(app, rights, &command)?;
+        Ok(Plan::new(record, vec![command]).write_if(is_needed))
     }
+}
+
+async fn plan_patch(
+    app: &App,
+    rights: &Rights,
+    record: &Record<Object>,
+    patch: &Patch,
+    force: Force,
+) -> Result<Decision, Problem> {
+    let stored = &record.object;
+    let settled = patch
+        .applied_to(app, rights, stored.kind(), &stored.key(), force)
+        .await?;
+    if settled.object == *stored {
+        return Ok(Decision::Unchanged);
+    }
+    let report = trial::before_write(app, rights, settled.objects(), &[], force).await?;
+    let warnings = warnings_of(app, rights, settled.objects(), &[]).await;
+    let mut commands = settled.before;
+    commands.push(Command::Put {
+        object: settled.object,
+        mode: PutMode::Replace,
+    });
+    Ok(Decision::from(Plan {
+        report,
+        warnings,
+        ..Plan::new(record, commands)
+    }))
+}
+
+async fn plan_delete(
+    app: &App,
+    rights: &Rights,
+    record: &Record<Object>,
+    force: Force,
+) -> Result<Decision, Problem> {
+    let (kind, key) = (record.object.kind(), record.object.key());
+    let deleted = [(kind, key.clone())];
+    let command = Command::Delete { kind, key };
+    permit::command(app, rights, &command)?;
+    Ok(Decision::from(Plan {
+        report: trial::before_write(app, rights, &[], &deleted, force).await?,
+        warnings: warnings_of(app, rights, &[], &deleted).await,
+        ..Plan::new(record, vec![command])
+    }))
 }
 
 /// Whom a change hurts, and what may be a mistake in it.
@@ -324,36 +411,4 @@ async fn warnings_of(
         .cluster
         .read(|state| prepare::warnings_for(rights, state, written));
     [hurts, of_objects].concat()
-}
-
-/// A repeated call must not wipe a machine that has finished in the meantime.
-fn is_needed(order: &InstallAll, app: &App, machine: &Machine) -> bool {
-    app.cluster.read(|state| {
-        let last = state
-            .install(machine.uuid)
-            .filter(|it| it.bootenv == order.bootenv);
-        last.is_none_or(|last| match last.phase {
-            // The old cluster may have finished a suspended one.
-            InstallPhase::Armed | InstallPhase::Open => last.is_suspended() && order.reinstall,
-            InstallPhase::Installed | InstallPhase::Unconfirmed => order.reinstall,
-            InstallPhase::Failed | InstallPhase::Cancelled => true,
-        })
-    })
-}
-
-/// Whether its install was ordered before, and nothing boots it yet.
-fn awaits_netboot(batch: &Batch, app: &App, machine: &Machine) -> bool {
-    app.cluster.read(|state| {
-        let power = state.power_or_blank(machine.uuid);
-        let is_armed = state
-            .install(machine.uuid)
-            .is_some_and(|it| it.phase == InstallPhase::Armed && !it.is_suspended());
-        let is_under_way = power.order.as_ref().is_some_and(|it| {
-            it.ended.is_none()
-                || it.phase == PowerPhase::Done
-                    && it.install.map(|(order, _)| order)
-                        == state.install(machine.uuid).map(|it| it.order)
-        });
-        is_armed && !is_under_way && !power.had(batch)
-    })
 }

@@ -1,47 +1,31 @@
 //! Claims machines. The state chooses them, so claims that come at the same time neither collide nor try again.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use axum::Json;
 use axum::extract::State;
-use muster_input::params::ssh_keys;
-use muster_input::{missing_secret, no_value};
-use muster_raft::Purpose;
-use muster_site::cluster_error::OrProblem as _;
-use muster_site::param_schemas::Declared;
-use muster_site::prepare::{Digests, misspelt_params};
+use muster_site::prepare::Digests;
 use muster_site::query::{Condition, Item, Order, Scan};
-use muster_site::user_data::UserData;
-use muster_site::{dhcp_notes, visible};
+use muster_site::visible;
 use muster_storage::access::{Rights, Scope};
 use muster_storage::command::{ClaimCommand, ClaimOrder};
-use muster_storage::model::{ClaimCreation, HIDDEN, MachineClaim, Object, ObjectKind};
+use muster_storage::model::{ClaimCreation, Object, ObjectKind};
 use muster_storage::{Command, Feature};
 use muster_types::claims::{self as api, Claim, ClaimsQuery, NewClaim};
 use muster_types::fields::HARDWARE;
 use muster_types::query::Force;
 use muster_types::resource::Resource;
-use muster_types::values::json_len;
 use muster_types::{Code, Problem};
-use serde_json::{Value, json};
+use serde_json::json;
 use uuid::Uuid;
 
+use super::inputs::{self, Values};
 use crate::rest::handlers::Handlers;
 use crate::rest::request::body::Document;
 use crate::rest::request::extract::Forced;
-use crate::rest::write::{AuthenticatedCaller, Caller, permit, rejected, trial, write};
+use crate::rest::write::{AuthenticatedCaller, Caller, permit, rejected, write};
 use crate::{App, Shared};
-
-/// The most bytes in the params of a claim, with its keys and its user data. Clouds allow 16 to 256 KiB of user data.
-const PARAMS_MAX: usize = 256 << 10;
-
-/// For how many machines the install is tried first. Each trial renders all files of the bootenv.
-const TRIED_MAX: usize = 20;
 
 /// The fields by which everybody may choose, though they may not read free machines.
 const OPEN_FIELDS: [&str; 5] = ["name", "uuid", "macs", "labels", HARDWARE];
-
-type Values = BTreeMap<String, Value>;
 
 pub fn bind(handlers: &mut Handlers) {
     handlers.on(&api::CLAIM_MACHINES, claim);
@@ -66,25 +50,25 @@ async fn claim(
         ..ClaimOrder::default()
     };
     permit::command(&app, caller.rights(), &command(&order))?;
-    let mut values = given_values(&new)?;
-    let mut warnings = unpack_user_data(&mut values)?;
-    let values = typed_values(&app, values)?;
-    add_values(&app, &mut order, &values)?;
+    let (values, mut warnings) = inputs::read(
+        &app,
+        caller.rights(),
+        &new.params,
+        &new.ssh_keys,
+        new.user_data.as_deref(),
+    )?;
+    (order.params, order.sealed) = inputs::sealed(&app, &order.holder, &values, &[])?;
     if let Some(condition) = &new.r#where {
         order.among = Some(matching(&app, caller.rights(), &new.pool, condition).await?);
     }
     order.creation = new.creation.map(|id| creation(&app, id, &new, &values));
-    let misspelt = app
-        .cluster
-        .read(|state| misspelt_params(caller.rights(), state, values.keys()));
-    warnings.extend(misspelt);
     if !caller.repeats(&app) {
         warnings.extend(try_out(&app, &caller, &order, &values, force).await?);
     }
     let order = app.cluster.read(|state| storable(state, order));
     let written = write(&app, caller.clone(), None, command(&order)).await;
     written.map_err(|problem| explained(&order, problem))?;
-    let shown = held(&app, &caller, &order)?;
+    let shown = held(&app, &caller, &order.holder, &order.pool)?;
     warnings.extend(ignored_secrets(&app, &order, &values));
     warnings.extend(super::changes::expiry_warning(&new, &shown));
     Ok(Json(Claim { warnings, ..shown }))
@@ -93,20 +77,18 @@ async fn claim(
 /// Warns if a repeated claim brings other secrets. The state cannot compare them, because they are encrypted.
 fn ignored_secrets(app: &App, order: &ClaimOrder, values: &Values) -> Option<String> {
     let holder = &order.holder;
-    let stored = app.cluster.read(|state| {
-        let claim = state.claim(holder, &order.pool);
-        claim.map(|claim| claim.sealed.clone())
-    })?;
-    let keyring = app.cluster.keyring().ok()?;
-    let names = Vec::from_iter(stored.iter().filter_map(|(name, sealed)| {
-        let place = MachineClaim::place(holder, name);
-        let json = keyring.open_sealed(Purpose::Params, sealed, &place).ok()?;
-        let known: Value = serde_json::from_slice(&json).ok()?;
-        (*values.get(name)? != known).then_some(name.as_str())
-    }));
+    let claim = app
+        .cluster
+        .read(|state| state.claim(holder, &order.pool).cloned())?;
+    let stored = inputs::opened(app, &claim).ok()?;
+    let names = Vec::from_iter(
+        stored
+            .into_iter()
+            .filter_map(|(name, known)| (*values.get(&name)? != known).then_some(name)),
+    );
     (!names.is_empty()).then(|| {
         format!(
-            "the claim exists already, and keeps its first `{}`; choose another holder, or run `muster machines release --holder {holder}` first",
+            "the claim exists already, and keeps its first `{}`; choose another holder, or run `muster machines rebuild --holder {holder}`",
             names.join("`, `")
         )
     })
@@ -152,98 +134,6 @@ fn explained(order: &ClaimOrder, mut problem: Problem) -> Problem {
         );
     }
     problem
-}
-
-/// The params, the keys and the user data as params.
-fn given_values(new: &NewClaim) -> Result<Values, Problem> {
-    let mut values = new.params.clone();
-    let keys = (!new.ssh_keys.is_empty()).then(|| Value::from(new.ssh_keys.clone()));
-    let user_data = new.user_data.clone().map(Value::from);
-    for (field, name, value) in [
-        ("ssh_keys", MachineClaim::SSH_KEYS, keys),
-        ("user_data", MachineClaim::USER_DATA, user_data),
-    ] {
-        if let Some(value) = value
-            && values.insert(name.to_owned(), value).is_some()
-        {
-            return Err(Problem::invalid(
-                field,
-                format!("is also given as the param `{name}`; give it only once"),
-            ));
-        }
-    }
-    check_size(&values)?;
-    if let Some(keys) = values.get_mut(MachineClaim::SSH_KEYS) {
-        let cleaned = ssh_keys::of_value(keys)
-            .map_err(|wrong| Problem::invalid("ssh_keys", wrong.to_string()))?;
-        match keys {
-            Value::String(text) => *text = cleaned.join("\n"),
-            Value::Array(_) => *keys = cleaned.into(),
-            _ => {}
-        }
-    }
-    Ok(values)
-}
-
-fn check_size(values: &Values) -> Result<(), Problem> {
-    if json_len(values) > PARAMS_MAX {
-        let why = format!(
-            "can have at most {PARAMS_MAX} bytes with the keys and the user data; upload large files as artifacts"
-        );
-        return Err(Problem::invalid("params", why));
-    }
-    Ok(())
-}
-
-/// Replaces the user data with what the machine will get, and returns the warnings about it.
-fn unpack_user_data(values: &mut Values) -> Result<Vec<String>, Problem> {
-    let text = match values.get_mut(MachineClaim::USER_DATA) {
-        Some(Value::String(text)) => text,
-        Some(_) => return Err(Problem::invalid("user_data", "must be a text")),
-        None => return Ok(Vec::new()),
-    };
-    let data = UserData::read(text, PARAMS_MAX)
-        .map_err(|error| Problem::invalid("user_data", error.to_string()))?;
-    *text = data.text;
-    check_size(values)?;
-    let warnings = data.warnings.iter();
-    Ok(warnings
-        .map(|warning| format!("user data: {warning}"))
-        .collect())
-}
-
-/// The params, with values that fit their schemas.
-fn typed_values(app: &App, values: Values) -> Result<Values, Problem> {
-    let schemas = app.cluster.read(Declared::of).schemas();
-    let typed = values.into_iter().map(|(name, value)| {
-        if value == HIDDEN {
-            return Err(missing_secret(&format!("params.{name}"), no_value()));
-        }
-        match schemas.typed(&name, value) {
-            Ok(value) => Ok((name, value)),
-            Err((field, why)) => Err(Problem::invalid(&field, why)),
-        }
-    });
-    typed.collect()
-}
-
-/// Gives the order its params. The secure ones and the user data are encrypted.
-fn add_values(app: &App, order: &mut ClaimOrder, values: &Values) -> Result<(), Problem> {
-    let secrets: BTreeSet<&String> = app.cluster.read(|state| {
-        let is_secret = |name: &&String| *name == MachineClaim::USER_DATA || state.is_secure(name);
-        values.keys().filter(is_secret).collect()
-    });
-    for (name, value) in values {
-        if secrets.contains(&name) {
-            let keyring = app.cluster.keyring().or_problem()?;
-            let place = MachineClaim::place(&order.holder, name);
-            let sealed = keyring.seal(Purpose::Params, value.to_string().as_bytes(), &place);
-            order.sealed.insert(name.clone(), sealed.or_problem()?);
-        } else {
-            order.params.insert(name.clone(), value.clone());
-        }
-    }
-    Ok(())
 }
 
 /// The machines of a pool that meet a condition, whether they are free or not.
@@ -316,18 +206,10 @@ async fn try_out(
             },
         )
     })?;
-    let mut warnings = Vec::new();
-    let Some(bootenv) = &order.bootenv else {
-        return Ok(warnings);
-    };
-    for machine in chosen.into_iter().take(TRIED_MAX) {
-        let report =
-            trial::before_install_with(app, rights, machine, bootenv, values, force).await?;
-        warnings.extend(report.iter().flat_map(trial::Report::warnings));
-        let of_dhcp = dhcp_notes::before_install(&app.cluster, rights, machine, bootenv);
-        warnings.extend(of_dhcp.iter().map(ToString::to_string));
+    match &order.bootenv {
+        Some(bootenv) => inputs::try_install(app, rights, &chosen, bootenv, values, force).await,
+        None => Ok(Vec::new()),
     }
-    Ok(warnings)
 }
 
 /// How many machines of the pool meet the conditions of an order, whether they are free or not.
@@ -342,10 +224,10 @@ fn count_matching(state: &muster_storage::State, order: &ClaimOrder) -> usize {
 }
 
 /// The claim as it is after the write, which has given the caller rights on its machines.
-fn held(app: &App, caller: &Caller, order: &ClaimOrder) -> Result<Claim, Problem> {
+pub(super) fn held(app: &App, caller: &Caller, holder: &str, pool: &str) -> Result<Claim, Problem> {
     let query = ClaimsQuery {
-        holder: Some(order.holder.clone()),
-        pool: Some(order.pool.clone()),
+        holder: Some(holder.to_owned()),
+        pool: Some(pool.to_owned()),
     };
     let now = app.cluster.now();
     caller.read_written(app, |state| {

@@ -6,8 +6,8 @@ use axum::extract::State;
 use muster_site::cluster_error::OrProblem as _;
 use muster_site::prepare;
 use muster_storage::access::Target;
-use muster_storage::command::{ClaimCommand, PutMode};
-use muster_storage::model::MachineClaim;
+use muster_storage::command::{ClaimCommand, LifecycleCommand, PutMode};
+use muster_storage::model::{DeletedMachine, MachineClaim, Object};
 use muster_storage::{Command, State as Remembered};
 use muster_types::cluster::{self as api, Rotation};
 use muster_types::{Code, Problem};
@@ -122,7 +122,7 @@ async fn reseal_claims(app: &App, caller: Caller, key: u32) -> Result<usize, Pro
     });
     let count = claims.len();
     if count == 0 {
-        return Ok(0);
+        return reseal_deleted(app, caller, key).await;
     }
     let keyring = app.cluster.keyring().or_problem()?;
     let mut commands = Vec::with_capacity(count);
@@ -145,5 +145,30 @@ async fn reseal_claims(app: &App, caller: Caller, key: u32) -> Result<usize, Pro
         }));
     }
     write(app, caller, None, Command::Many(commands)).await?;
+    Ok(count)
+}
+
+/// As [`reseal_some`], for the secrets of deleted machines.
+async fn reseal_deleted(app: &App, caller: Caller, key: u32) -> Result<usize, Problem> {
+    let part = app
+        .cluster
+        .read(|state| Vec::from_iter(state.deleted_sealed_below(key).take(PART).cloned()));
+    let (count, keyring) = (part.len(), app.cluster.keyring().or_problem()?);
+    let mut commands = Vec::with_capacity(count);
+    for deleted in part {
+        let mut object = Object::Machine(deleted.machine());
+        prepare::reseal(&keyring, &mut object)?;
+        if let Object::Machine(machine) = object {
+            let resealed = DeletedMachine {
+                sealed: machine.sealed,
+                bmc: machine.bmc,
+                ..deleted
+            };
+            commands.push(LifecycleCommand::ResealSecrets(Box::new(resealed)).into());
+        }
+    }
+    if count > 0 {
+        write(app, caller, None, Command::Many(commands)).await?;
+    }
     Ok(count)
 }

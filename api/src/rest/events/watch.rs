@@ -40,7 +40,7 @@ const QUEUE_MAX: usize = 16;
 const IDLE_PAUSE: std::time::Duration = std::time::Duration::from_millis(100);
 
 /// The kinds of events that can be about a machine.
-const OF_MACHINES: [&str; 12] = [
+const OF_MACHINES: [&str; 13] = [
     "machine",
     "reservation",
     "lease",
@@ -48,6 +48,7 @@ const OF_MACHINES: [&str; 12] = [
     "install",
     "lock",
     "claim",
+    "lifecycle",
     "alert",
     "step",
     "power",

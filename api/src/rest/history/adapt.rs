@@ -18,17 +18,26 @@ pub struct Adapted {
     pub warnings: Vec<String>,
 }
 
-/// `secret` is the one that the request gave for a webhook or a certificate.
+/// `secret` is the one that the request gave for a webhook or a certificate. `kept` has the secrets of a deleted
+/// machine, and whether they replace those that it has now.
 pub fn adapt(
     state: &State,
     earlier: &Version,
     present: Option<&Object>,
     stored_by_jobs: &BTreeSet<String>,
     secret: Option<&str>,
+    kept: Option<(Machine, bool)>,
 ) -> Result<Adapted, Problem> {
     let mut object = state.version_without_secrets(earlier.object.clone(), earlier.revision);
     let present = present.map(|it| it.clone().without_secrets(|name| state.is_secure(name)));
     let present = present.as_ref();
+    if let (Object::Machine(machine), Some((secrets, _))) = (&mut object, &kept) {
+        // These are not gone, and are put in at the end.
+        machine
+            .params
+            .retain(|name, _| !secrets.params.contains_key(name));
+        machine.bmc.take_if(|_| secrets.bmc.is_some());
+    }
     let lost = keep_bmc(&mut object, present);
     settle_secret(&mut object, present, secret)?;
     let mut warnings = keep_params(&mut object, present);
@@ -43,7 +52,28 @@ pub fn adapt(
     if let Some(present) = present {
         warnings.extend(keep_stored(&mut object, present, stored_by_jobs));
     }
-    warnings.extend(match &mut object {
+    warnings.extend(adapt_kind(state, &mut object, present)?);
+    if let (Object::Machine(machine), Some((secrets, replaces))) = (&mut object, kept) {
+        warnings.extend(super::deleted_secrets::merge(machine, secrets, replaces));
+    }
+    let mut fields = object.fields();
+    fields.remove(PASSWORD_HASH);
+    if let Some(present) = present {
+        keep_nothing(object.kind(), &present.fields(), &mut fields);
+    }
+    Ok(Adapted {
+        document: fields.into(),
+        warnings,
+    })
+}
+
+/// What only one kind has. Returns a warning about it.
+fn adapt_kind(
+    state: &State,
+    object: &mut Object,
+    present: Option<&Object>,
+) -> Result<Option<String>, Problem> {
+    Ok(match object {
         Object::Machine(machine) => keep_boot(state, machine, present.and_then(Machine::of)),
         Object::Param(param) => keep_default(param, present.and_then(Param::of)),
         Object::Settings(settings) if state.settings().protect_in_use && !settings.protect_in_use => {
@@ -68,15 +98,6 @@ pub fn adapt(
             false => "the tokens are gone, and so are any webhooks of the user; run `muster tokens create`".to_owned(),
         }),
         _ => None,
-    });
-    let mut fields = object.fields();
-    fields.remove(PASSWORD_HASH);
-    if let Some(present) = present {
-        keep_nothing(object.kind(), &present.fields(), &mut fields);
-    }
-    Ok(Adapted {
-        document: fields.into(),
-        warnings,
     })
 }
 

@@ -9,7 +9,7 @@ use muster_site::cluster_error::OrProblem as _;
 use muster_storage::Revision;
 use muster_storage::access::{Target, Verb};
 use muster_storage::command::PutMode;
-use muster_storage::model::Object;
+use muster_storage::model::{Machine, Object};
 use muster_types::audit::{Revert, Undelete};
 use muster_types::objects::Item;
 use muster_types::query::Force;
@@ -18,6 +18,7 @@ use muster_types::{Code, Problem};
 use super::super::objects::put_document;
 use super::super::write::Caller;
 use super::adapt::{Adapted, adapt};
+use super::deleted_secrets;
 use super::versions::{DELETED, Version, Versions};
 use crate::rest::handlers::Encoded;
 use crate::rest::request::body::Document;
@@ -76,6 +77,7 @@ pub async fn revert(
         earlier,
         stored_by_jobs,
         secret,
+        kept: None,
         force,
     };
     for _ in 0..ATTEMPTS {
@@ -97,7 +99,10 @@ pub async fn undelete(
     Forced(force): Forced,
     body: Document<Undelete>,
 ) -> Result<Encoded<Item>, Problem> {
-    let Undelete { secret } = body.read()?;
+    let Undelete {
+        secret,
+        with_secrets,
+    } = body.read()?;
     let (newest, versions) = Versions::of(&app, &caller.access.rights, kind, &key).await?;
     let key = newest.object.key();
     if let Some(lost) = versions.lost().first().filter(|_| !force.force) {
@@ -106,7 +111,21 @@ pub async fn undelete(
         );
         return Err(Problem::new(Code::Conflict, why));
     }
-    if app.cluster.read(|state| state.object(kind, &key).is_some()) && !caller.repeats(&app) {
+    let kept = match &newest.object {
+        _ if !with_secrets => None,
+        Object::Machine(machine) => Some(deleted_secrets::opened(&app, caller.rights(), machine)?),
+        _ => {
+            return Err(Problem::invalid(
+                "with_secrets",
+                "is only for machines; leave it out",
+            ));
+        }
+    };
+    let present = app
+        .cluster
+        .read(|state| state.object(kind, &key).cloned())
+        .filter(|_| !caller.repeats(&app));
+    if present.is_some() && kept.is_none() {
         let why = format!(
             "{kind} `{key}` exists; for an earlier version, run `muster revert {kind} {key} --to REVISION`"
         );
@@ -117,10 +136,15 @@ pub async fn undelete(
         caller: &caller,
         earlier: newest,
         stored_by_jobs: BTreeSet::new(),
+        kept,
         secret,
         force,
     };
-    restore.over(None).await
+    // The newest version is the present one, unless somebody has changed the machine since it was read.
+    let read = restore.earlier.revision;
+    restore
+        .over(present.as_ref().map(|record| (&record.object, read)))
+        .await
 }
 
 /// The write of an earlier version.
@@ -131,6 +155,8 @@ struct Restore<'a> {
     /// The params that jobs have written since that version.
     stored_by_jobs: BTreeSet<String>,
     secret: Option<String>,
+    /// The decrypted secrets of a deleted machine.
+    kept: Option<Machine>,
     force: Force,
 }
 
@@ -143,10 +169,14 @@ impl Restore<'_> {
             earlier,
             stored_by_jobs,
             secret,
+            kept,
             force,
         } = self;
         let (present, revision) = present.unzip();
-        let Adapted { document, warnings } = app.cluster.read(|state| {
+        let Adapted {
+            document,
+            mut warnings,
+        } = app.cluster.read(|state| {
             for object in present.into_iter().chain([&earlier.object]) {
                 let target = Target::object(state, object);
                 caller
@@ -156,8 +186,20 @@ impl Restore<'_> {
                 // Otherwise the answer would tell whether hidden fields have changed.
                 caller.access.rights.require(Verb::Read, &target)?;
             }
-            adapt(state, earlier, present, stored_by_jobs, secret.as_deref())
+            adapt(
+                state,
+                earlier,
+                present,
+                stored_by_jobs,
+                secret.as_deref(),
+                kept.clone().map(|secrets| (secrets, force.force)),
+            )
         })?;
+        if let (Object::Machine(machine), None, None) = (&earlier.object, present, kept)
+            && !deleted_secrets::of_hardware(app, caller.rights(), machine).is_empty()
+        {
+            warnings.push(format!("its secrets are still kept; to bring them back, run `muster undelete machine {} --with-secrets`", machine.name));
+        }
         let _kept = self.secure_bytes().await?;
         let mode = present.map_or(PutMode::Create, |_| PutMode::Replace);
         let (kind, key) = (

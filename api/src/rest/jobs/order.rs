@@ -11,13 +11,14 @@ use muster_site::view;
 use muster_storage::command::{JobCommand, JobOrder};
 use muster_storage::model;
 use muster_storage::state::{Plan, too_costly};
-use muster_storage::{Command, Effect};
+use muster_storage::{Command, Effect, Feature};
 use muster_types::jobs::{self as api, Job, NewJob};
+use muster_types::lifecycle::PlannedMachine;
 use muster_types::{Code, Problem, ProblemReason};
 
 use super::tokens;
 use super::trial::{self, Doubts};
-use super::unavailable::{self, Reasons};
+use super::unavailable::{self, Reasons, Skipping};
 use crate::rest::handlers::Handlers;
 use crate::rest::lookup;
 use crate::rest::request::body::Document;
@@ -48,18 +49,30 @@ pub async fn place(
     task: Option<model::Task>,
 ) -> Result<Job, Problem> {
     let keyring = app.cluster.keyring().or_problem()?;
-    let keys = new.skip_unavailable.then(|| new.machines.clone());
+    let (keys, unavailable) = (new.machines.clone(), new.skip_unavailable);
+    let skip = BTreeSet::from_iter(new.skip.clone());
+    if let Some(stray) = skip.difference(&keys.iter().cloned().collect()).next() {
+        return Err(Problem::invalid(
+            "skip",
+            format!("`{stray}` is not an item of `machines`"),
+        ));
+    }
     let order = JobOrder {
         task: task.map(Box::new),
         ..read(&app, &caller, &keyring, new)?
     };
-    let Some(keys) = keys else {
+    if !unavailable && skip.is_empty() {
         return submit(&app, &caller, &keyring, order).await;
-    };
-    let (job, reasons) = submit_available(&app, &caller, &keyring, &order).await?;
+    }
+    let requested = order.machines.iter().copied().zip(&keys);
+    let named = requested
+        .clone()
+        .filter_map(|(machine, key)| skip.contains(key).then_some(machine))
+        .collect();
+    let skipping = Skipping { unavailable, named };
+    let (job, reasons) = submit_available(&app, &caller, &keyring, &order, &skipping).await?;
     let skipped = caller.read_written(&app, |state| {
-        let requested = order.machines.iter().copied().zip(&keys);
-        unavailable::skipped(state, job.id, requested, &reasons)
+        unavailable::skipped(state, job.id, requested.clone(), &reasons)
     });
     Ok(Job { skipped, ..job })
 }
@@ -70,18 +83,25 @@ async fn submit_available(
     caller: &Caller,
     keyring: &Keyring,
     order: &JobOrder,
+    skipping: &Skipping,
 ) -> Result<(Job, Reasons), Problem> {
-    let mut reasons = find_unavailable(app, caller, order).await?;
+    let mut reasons = find_unavailable(app, caller, order, skipping).await?;
     for _ in 0..ATTEMPTS {
         let mut available = order.clone();
         available
             .machines
             .retain(|machine| !reasons.contains_key(machine));
+        if app.cluster.supports(Feature::SkippedTargets) {
+            available.skipped = reasons.values().cloned().collect();
+            available
+                .skipped
+                .sort_by(|left, right| left.name.cmp(&right.name));
+        }
         let refusal = match submit(app, caller, keyring, available).await {
             Err(problem) if problem.code == Code::Conflict => problem,
             answer => return answer.map(|job| (job, reasons)),
         };
-        let latest = find_unavailable(app, caller, order).await?;
+        let latest = find_unavailable(app, caller, order, skipping).await?;
         if latest.keys().all(|machine| reasons.contains_key(machine)) {
             return Err(refusal);
         }
@@ -98,12 +118,13 @@ async fn find_unavailable(
     app: &Shared,
     caller: &Caller,
     order: &JobOrder,
+    skipping: &Skipping,
 ) -> Result<Reasons, Problem> {
     if caller.repeats(app) {
         return Ok(Reasons::new());
     }
     let plan = permitted_plan(app, caller, order)?;
-    unavailable::find(&app.cluster, plan).await
+    unavailable::find(&app.cluster, plan, skipping).await
 }
 
 /// What the order would become now, if the caller may give it.
@@ -134,7 +155,7 @@ async fn submit(
     keyring: &Keyring,
     mut order: JobOrder,
 ) -> Result<Job, Problem> {
-    let (mut preview, mut warnings) = (Vec::new(), Vec::new());
+    let (mut preview, mut warnings, mut overwritten) = (Vec::new(), Vec::new(), Vec::new());
     // The job of the first try would block a second one.
     if !caller.repeats(app) {
         let mut plan = permitted_plan(app, caller, &order)?;
@@ -150,6 +171,9 @@ async fn submit(
         warnings = app
             .cluster
             .read(|state| trial::warnings(caller.rights(), state, &plan, doubts));
+        if caller.dry_run.is_some() {
+            overwritten = app.cluster.read(|state| overwritten_by(state, &plan));
+        }
         // With `power`, machines may begin without their agents.
         if !order.power {
             warnings.extend(muster_site::liveness::warning(&app.cluster, &plan.runs).await);
@@ -173,8 +197,25 @@ async fn submit(
     Ok(Job {
         preview,
         warnings,
+        plan: overwritten,
         ..shown
     })
+}
+
+/// The machines whose OS disks a job installs or erases.
+fn overwritten_by(
+    state: &muster_storage::State,
+    Plan { job, runs, .. }: &Plan,
+) -> Vec<PlannedMachine> {
+    let overwrites = |run: &&model::Run| {
+        job.steps_of(run).any(|(number, step)| {
+            matches!(step.work, model::Work::Install(_)) || state.erases_os(job, run, number)
+        })
+    };
+    runs.iter()
+        .filter(overwrites)
+        .map(|run| view::overwritten(state, run.machine))
+        .collect()
 }
 
 fn unknown(caller: &Caller, state: &muster_storage::State, name: &str) -> Problem {
@@ -209,6 +250,7 @@ fn read(app: &App, caller: &Caller, keyring: &Keyring, new: NewJob) -> Result<Jo
         power,
         disks,
         skip_unavailable: _,
+        skip: _,
     } = new;
     if !(1..=model::Job::MACHINES_MAX).contains(&machines.len()) {
         return Err(Problem::invalid(

@@ -1,31 +1,47 @@
 //! `skip_unavailable`: which machines an order goes without. A job whose steps depend on the whole selection never runs
 //! on a part of it.
 //!
-//! The node decides this before it proposes the order, so the log has an ordinary order for fewer machines.
+//! The node decides this before it proposes the order, so the log has an order for fewer machines, which lists the others.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use muster_raft::Cluster;
 use muster_render::template::reads_job_machines;
 use muster_site::liveness::AgentLiveness;
+use muster_site::view;
 use muster_storage::State;
-use muster_storage::model::{Job, Run, Work, Workflow, WorkflowStep};
+use muster_storage::model::{Job, Run, SkippedTarget, Work, Workflow, WorkflowStep};
 use muster_storage::state::{Plan, Unavailable};
 use muster_types::jobs::{SKIP_UNAVAILABLE, SkipReason, SkippedMachine};
+use muster_types::lifecycle::IN_MAINTENANCE;
 use muster_types::liveness::AgentState;
 use muster_types::{Code, Problem};
 use uuid::Uuid;
 
 const SILENT: &str = "its agent is silent; see `muster agent list`";
+const FIRMWARE: &str =
+    "it is getting firmware or BIOS settings; see `muster machines power status MACHINE`";
 
-/// The reasons are not stored, so a repeated request cannot get them again.
+/// Older schemas do not store the reasons, so a repeated request cannot get them again.
 const FORGOTTEN: &str = "it was unavailable when the job was started";
 
-/// Why machines are unavailable, as a word and as a text in which `MACHINE` stands for the name.
-pub type Reasons = BTreeMap<Uuid, (SkipReason, String)>;
+/// The machines that an order goes without.
+pub type Reasons = BTreeMap<Uuid, SkippedTarget>;
+
+/// Which machines an order may go without.
+pub struct Skipping {
+    /// All that are unavailable.
+    pub unavailable: bool,
+    /// These in any case.
+    pub named: BTreeSet<Uuid>,
+}
 
 /// The machines of a plan that must be skipped. Refuses a plan that needs all of them, or has no others.
-pub async fn find(cluster: &Cluster, mut plan: Plan) -> Result<Reasons, Problem> {
+pub async fn find(
+    cluster: &Cluster,
+    mut plan: Plan,
+    skipping: &Skipping,
+) -> Result<Reasons, Problem> {
     let steps = cluster.read(|state| steps_for_whole_selection(state, &plan));
     if !steps.is_empty() {
         let detail = format!(
@@ -36,15 +52,39 @@ pub async fn find(cluster: &Cluster, mut plan: Plan) -> Result<Reasons, Problem>
         );
         return Err(Problem::of_field(Code::Invalid, SKIP_UNAVAILABLE, detail));
     }
-    let mut reasons = Reasons::new();
-    for (machine, why) in &plan.unavailable {
-        reasons.insert(*machine, (reason_of(*why), why.to_string()));
-    }
     let liveness = AgentLiveness::gather(cluster, None).await;
-    for (machine, name) in cluster.read(|state| silent(state, &plan, &liveness)) {
-        reasons.insert(machine, (SkipReason::AgentSilent, SILENT.to_owned()));
-        let names = plan.obstacles.entry(SILENT.to_owned()).or_default();
-        names.push(name);
+    let mut found = cluster.read(|state| out_of_service(state, &plan));
+    for machine in cluster.read(|state| silent(state, &plan, &liveness)) {
+        found
+            .entry(machine)
+            .or_insert((SkipReason::AgentSilent, SILENT));
+    }
+    let mut reasons = Reasons::new();
+    for Run { machine, name, .. } in &plan.runs {
+        let is_named = skipping.named.contains(machine);
+        let (reason, text) = match (found.remove(machine), plan.unavailable.get(machine)) {
+            _ if !is_named && !skipping.unavailable => continue,
+            (Some((reason, text)), _) => {
+                plan.obstacles
+                    .entry(text.to_owned())
+                    .or_default()
+                    .push(name.clone());
+                (reason, text.to_owned())
+            }
+            (None, Some(why)) => (reason_of(*why), why.to_string()),
+            (None, None) if is_named => (
+                SkipReason::Unknown,
+                "the request has left it out".to_owned(),
+            ),
+            (None, None) => continue,
+        };
+        let skipped = SkippedTarget {
+            machine: *machine,
+            name: name.clone(),
+            reason: reason.to_string(),
+            detail: text.replace("MACHINE", name),
+        };
+        reasons.insert(*machine, skipped);
     }
     if reasons.len() == plan.runs.len() {
         let refusal = plan.refusal().unwrap_or_default();
@@ -52,6 +92,20 @@ pub async fn find(cluster: &Cluster, mut plan: Plan) -> Result<Reasons, Problem>
         return Err(Problem::new(Code::Conflict, detail));
     }
     Ok(reasons)
+}
+
+/// The machines that could take the job, and should not.
+fn out_of_service(state: &State, plan: &Plan) -> BTreeMap<Uuid, (SkipReason, &'static str)> {
+    let reason = |machine| match state.maintenance(machine) {
+        Some(_) => Some((SkipReason::Maintenance, IN_MAINTENANCE)),
+        None => state
+            .is_being_serviced(machine)
+            .then_some((SkipReason::Firmware, FIRMWARE)),
+    };
+    plan.runs
+        .iter()
+        .filter_map(|run| Some((run.machine, reason(run.machine)?)))
+        .collect()
 }
 
 fn reason_of(why: Unavailable) -> SkipReason {
@@ -63,8 +117,8 @@ fn reason_of(why: Unavailable) -> SkipReason {
     }
 }
 
-/// The otherwise available machines that would wait in vain for their agents, with their names.
-fn silent(state: &State, plan: &Plan, liveness: &AgentLiveness) -> Vec<(Uuid, String)> {
+/// The otherwise available machines that would wait in vain for their agents.
+fn silent(state: &State, plan: &Plan, liveness: &AgentLiveness) -> Vec<Uuid> {
     let is_silent = |run: &Run| {
         let machine = state.machine_with_uuid(run.machine);
         machine.and_then(|machine| liveness.agent(state, machine).state) == Some(AgentState::Silent)
@@ -74,7 +128,7 @@ fn silent(state: &State, plan: &Plan, liveness: &AgentLiveness) -> Vec<(Uuid, St
             && needs_present_agent(&plan.job, run)
             && is_silent(run)
     });
-    runs.map(|run| (run.machine, run.name.clone())).collect()
+    runs.map(|run| run.machine).collect()
 }
 
 /// Whether a machine needs its agent before any step that may start it anew.
@@ -147,18 +201,28 @@ pub fn skipped<'a>(
     requested: impl Iterator<Item = (Uuid, &'a String)>,
     reasons: &Reasons,
 ) -> Vec<SkippedMachine> {
-    let forgotten = (SkipReason::Unknown, FORGOTTEN.to_owned());
+    let recorded = state.job(job).into_iter().flat_map(|(job, _)| &job.skipped);
+    let known = BTreeMap::from_iter(
+        reasons
+            .values()
+            .chain(recorded)
+            .map(|skipped| (skipped.machine, skipped)),
+    );
     let mut by_name = BTreeMap::new();
     for (uuid, key) in requested.filter(|(uuid, _)| state.run_of(job, *uuid).is_none()) {
         let machine = state.machine_with_uuid(uuid);
         let name = machine.map_or(key, |machine| &machine.name);
-        let (reason, text) = reasons.get(&uuid).unwrap_or(&forgotten);
-        let entry = by_name.entry(name).or_insert_with(|| SkippedMachine {
-            machine: name.clone(),
-            keys: Vec::new(),
-            reason: reason.clone(),
-            detail: text.replace("MACHINE", name),
-        });
+        let entry = by_name
+            .entry(name)
+            .or_insert_with(|| match known.get(&uuid) {
+                Some(skipped) => view::skipped_machine(skipped),
+                None => SkippedMachine {
+                    machine: name.clone(),
+                    keys: Vec::new(),
+                    reason: SkipReason::Unknown,
+                    detail: FORGOTTEN.to_owned(),
+                },
+            });
         entry.keys.push(key.clone());
     }
     by_name.into_values().collect()

@@ -79,7 +79,16 @@ pub async fn report(
     warnings.extend_from_slice(&progress.warnings);
     let mut items = progress.differences(&app, &access.rights, changes());
     items.extend(progress.unrecorded.clone());
+    let installed = changes().filter_map(|change| match &change.subject {
+        Subject::Install(install) if change.action == Action::Created => Some(install.machine),
+        _ => None,
+    });
     let answer = writes::DryRun {
+        plan: app.cluster.read(|state| {
+            installed
+                .map(|machine| view::overwritten(state, machine))
+                .collect()
+        }),
         items,
         hurts,
         revision: app.cluster.read(State::revision).0,
@@ -263,9 +272,11 @@ fn difference(
         Action::Deleted => writes::Change::Deleted,
     };
     let key = match subject {
-        Subject::Install(_) | Subject::Lock(_) | Subject::Power(_) | Subject::Pooled(_) => {
-            real.machine(&subject.key())?.name.clone()
-        }
+        Subject::Install(_)
+        | Subject::Lock(_)
+        | Subject::Power(_)
+        | Subject::Pooled(_)
+        | Subject::Lifecycle(_) => real.machine(&subject.key())?.name.clone(),
         _ => subject.key(),
     };
     Some(Difference {
@@ -303,6 +314,7 @@ fn shown(rights: &Rights, state: &State, subject: &Subject) -> Option<Value> {
     let shown = match subject {
         Subject::Lease(it) => to_json(&view::lease(state, state.lease(it.address)?)),
         Subject::Install(it) => to_json(&view::install(state, state.install(it.machine)?)),
+        Subject::Lifecycle(changed) => view::lifecycle(state, &state.lifecycle(changed.machine)),
         Subject::Lock(it) => to_json(&view::lock(state, state.lock(it.machine)?)),
         Subject::Power(it) => to_json(&view::power(state, state.power(it.machine)?)),
         Subject::Pooled(it) => to_json(&view::pooled(state, state.pooled(it.machine)?)),

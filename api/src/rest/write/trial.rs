@@ -166,7 +166,16 @@ pub async fn before_install(
     bootenv: &str,
     force: Force,
 ) -> Result<Option<Report>, Problem> {
-    before_install_with(app, rights, machine, bootenv, &BTreeMap::new(), force).await
+    before_install_with(
+        app,
+        rights,
+        machine,
+        bootenv,
+        &BTreeMap::new(),
+        ClaimParams::Used,
+        force,
+    )
+    .await
 }
 
 /// As [`before_install`], for a machine that is about to get these params.
@@ -176,6 +185,7 @@ pub async fn before_install_with(
     machine: Uuid,
     bootenv: &str,
     params: &BTreeMap<String, Value>,
+    claim_params: ClaimParams,
     Force { force }: Force,
 ) -> Result<Option<Report>, Problem> {
     // The order itself is refused if the bootenv does not exist or does not install anything.
@@ -187,7 +197,7 @@ pub async fn before_install_with(
         return Ok(None);
     }
     let Some((machine, problems, tried)) =
-        try_bootenv(app, rights, machine, bootenv, params, ClaimParams::Used).await?
+        try_bootenv(app, rights, machine, bootenv, params, claim_params).await?
     else {
         return Ok(None);
     };

@@ -84,9 +84,11 @@ type GivenUp = BTreeMap<String, String>;
 
 pub async fn run(context: &Context, options: ExecOptions) -> Result<(), Error> {
     let secs = options.timeout.0.map(|it| it.as_millis().div_ceil(1000));
+    let (targets, skip) = options.machines.find(context).await?;
     let order = NewCommand {
         command: options.words,
-        machines: options.machines.find(context).await?,
+        machines: targets,
+        skip,
         at_once: options.at_once,
         timeout_secs: secs.map(|it| u32::try_from(it).unwrap_or(u32::MAX)),
         skip_unavailable: options.skip.skip_unavailable,
@@ -96,7 +98,7 @@ pub async fn run(context: &Context, options: ExecOptions) -> Result<(), Error> {
     let job = context.client.ask(call).await.map_err(skipped::explain)?;
     warn(&job);
     if options.mode.dry_run {
-        return show_plan(context, &job, options.mode);
+        return show_plan(context, &job, options.mode, options.skip);
     }
     let id = job.id;
     eprintln!("muster: job {id} is started; it goes on if you stop waiting");
@@ -118,7 +120,7 @@ pub async fn run(context: &Context, options: ExecOptions) -> Result<(), Error> {
         context.printer.text(&grouped(&outcomes))?;
     }
     verdict(&outcomes)?;
-    skipped::verdict(&job.skipped)
+    skipped::verdict(options.skip, &job.skipped)
 }
 
 /// Waits until the job has ended. Takes the machines out of it that would keep it open.

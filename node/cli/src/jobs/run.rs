@@ -9,7 +9,9 @@ use muster_client::{Call, Error as ClientError};
 use muster_content::Catalog;
 use muster_model::ObjectKind;
 use muster_types::ProblemReason;
+use muster_types::fields::{MAINTENANCE, STATUS};
 use muster_types::jobs::{Job, NewJob, ORDER_JOB};
+use muster_types::lifecycle::asks_about_service;
 use muster_types::values::to_json;
 
 use super::params::Params;
@@ -17,7 +19,7 @@ use super::skipped::{self, SkipFlag};
 use super::{step_name, steps, wait};
 use crate::duration::duration;
 use crate::requests::pages;
-use crate::resource::{Mode, Selector, search};
+use crate::resource::{Mode, Selector, plan, search};
 use crate::{Context, Error, compat, confirm, content};
 
 /// How long a node may take to try the scripts of an order.
@@ -73,27 +75,55 @@ pub struct Machines {
 }
 
 impl Machines {
-    /// Those that were named, or those that match now.
-    pub async fn find(self, context: &Context) -> Result<Vec<String>, Error> {
+    /// Those that were named, or those that match now. Then those of them that the selector skips for maintenance.
+    pub async fn find(self, context: &Context) -> Result<(Vec<String>, Vec<String>), Error> {
         let Some(condition) = self.selector.condition()? else {
-            return Ok(self.machines);
+            return Ok((self.machines, Vec::new()));
         };
-        let call = search("machines", Some(&condition)).query("fields", "name");
-        let found = pages(context, call, None).await?;
+        let found = matching_names(context, &condition).await?;
         if found.is_empty() {
             return Err(Error::NotFound(
                 "no machine matches; nothing was done".to_owned(),
             ));
         }
-        let names = found.iter().filter_map(|it| it["name"].as_str());
-        Ok(names.map(str::to_owned).collect())
+        if asks_about_service(&condition) {
+            return Ok((found, Vec::new()));
+        }
+        let in_maintenance = match matching_names(context, &format!("{STATUS}={MAINTENANCE}")).await
+        {
+            // Nodes up to 0.6.0 do not know the field, and a role may hide it.
+            Err(Error::Api(ClientError::Problem {
+                status: 400 | 403 | 422,
+                ..
+            })) => BTreeSet::new(),
+            names => BTreeSet::from_iter(names?),
+        };
+        let skip = found
+            .iter()
+            .filter(|name| in_maintenance.contains(*name))
+            .cloned()
+            .collect();
+        Ok((found, skip))
     }
 }
 
+async fn matching_names(context: &Context, condition: &str) -> Result<Vec<String>, Error> {
+    let found = pages(
+        context,
+        search("machines", Some(condition)).query("fields", "name"),
+        None,
+    )
+    .await?;
+    let names = found.iter().filter_map(|machine| machine["name"].as_str());
+    Ok(names.map(str::to_owned).collect())
+}
+
 pub async fn run(context: &Context, options: RunOptions) -> Result<(), Error> {
+    let (machines, skip) = options.machines.find(context).await?;
     let mut order = NewJob {
         run: options.name,
-        machines: options.machines.find(context).await?,
+        machines,
+        skip,
         params: options.params.read(context).await?,
         at_once: options.at_once,
         tolerate: options.tolerate,
@@ -104,29 +134,35 @@ pub async fn run(context: &Context, options: RunOptions) -> Result<(), Error> {
     let planned = plan(context, &order, options.mode).await?;
     warn(&planned);
     if options.mode.dry_run {
-        return show_plan(context, &planned, options.mode);
+        return show_plan(context, &planned, options.mode, options.skip);
     }
     hold_to_plan(&mut order, &planned);
     if !options.yes {
-        ask_first(&planned, &order.machines)?;
+        ask_first(&planned, &without_skipped(&order).machines)?;
     }
-    let answer = context.client.ask(call(&order)).await;
+    let answer = match context.client.ask(call(&order)).await {
+        Err(error) if skipped::is_unknown(&error, "skip") => {
+            context.client.ask(call(&without_skipped(&order))).await
+        }
+        answer => answer,
+    };
     let mut job = answer.map_err(skipped::explain)?;
+    let told = BTreeSet::from_iter(planned.skipped.iter().map(|entry| &entry.machine));
+    job.skipped.retain(|entry| !told.contains(&entry.machine));
     skipped::tell(&job.skipped);
     job.skipped.extend(planned.skipped);
     job.skipped.sort_by_key(|entry| entry.machine.clone());
     let id = job.id;
     if options.wait {
         eprintln!("muster: job {id} is started; it goes on if you stop waiting");
-        return wait::until_over(context, id, Some(job.skipped), options.wait_timeout).await;
-    }
-    if context.printer.for_programs() {
+        wait::until_over(context, id, Some(job.skipped.clone()), options.wait_timeout).await?;
+    } else if context.printer.for_programs() {
         context.printer.object(&to_json(&job))?;
     } else {
         let text = format!("job {id} is started; see `muster jobs get {id}`\n");
         context.printer.text(&text)?;
     }
-    skipped::verdict(&job.skipped)
+    skipped::verdict(options.skip, &job.skipped)
 }
 
 fn call(order: &NewJob) -> Call<Job, NewJob> {
@@ -151,14 +187,25 @@ async fn plan(context: &Context, order: &NewJob, mode: Mode) -> Result<Job, Erro
 /// Limits the order to what its dry run has shown. A skipped machine that becomes available must stay out, because
 /// nobody was asked about it or its disks.
 fn hold_to_plan(order: &mut NewJob, planned: &Job) {
-    let skipped = BTreeSet::from_iter(planned.skipped.iter().flat_map(|entry| &entry.keys));
-    order.machines.retain(|key| !skipped.contains(key));
+    order.skip = planned
+        .skipped
+        .iter()
+        .flat_map(|entry| entry.keys.clone())
+        .collect();
     let previews = planned.preview.iter();
     for shown in previews.filter(|shown| !shown.disks.is_empty()) {
         order
             .disks
             .insert(shown.machine.clone(), shown.disks.clone());
     }
+}
+
+/// The order for only the machines that take part, as nodes up to 0.6.0 need it.
+fn without_skipped(order: &NewJob) -> NewJob {
+    let mut order = order.clone();
+    let skip = BTreeSet::from_iter(std::mem::take(&mut order.skip));
+    order.machines.retain(|key| !skip.contains(key));
+    order
 }
 
 /// Says what may be a mistake in an order, and which machines it skips.
@@ -168,14 +215,20 @@ pub fn warn(job: &Job) {
 }
 
 /// Prints the answer to a dry run.
-pub fn show_plan(context: &Context, planned: &Job, mode: Mode) -> Result<(), Error> {
+pub fn show_plan(
+    context: &Context,
+    planned: &Job,
+    mode: Mode,
+    skip: SkipFlag,
+) -> Result<(), Error> {
     if context.printer.for_programs() {
         context.printer.object(&to_json(planned))?;
     } else {
         context.printer.text(&preview(planned))?;
     }
+    plan::tell(&planned.plan);
     mode.remind();
-    skipped::verdict(&planned.skipped)
+    skipped::verdict(skip, &planned.skipped)
 }
 
 /// Installs the content that has this task or workflow, if Muster brings it and the cluster lacks it.
@@ -227,6 +280,7 @@ fn ask_first(job: &Job, machines: &[String]) -> Result<(), Error> {
             crate::terminal::one_line(&machine.disks.join(", "))
         );
     }
+    plan::tell(&job.plan);
     confirm::require("Continue?")
 }
 

@@ -7,9 +7,9 @@ use muster_types::jobs::{SKIP_UNAVAILABLE, SkippedMachine};
 
 use crate::{Error, confirm};
 
-#[derive(Debug, Args)]
+#[derive(Clone, Copy, Debug, Args)]
 pub struct SkipFlag {
-    /// Run without the machines that are locked, busy or have no live agent, and list them. The exit code is then 8,
+    /// Run without the machines that are locked, busy, in maintenance or have no live agent, and list them. The exit code is then 8,
     /// unless something fails.
     #[arg(long)]
     pub skip_unavailable: bool,
@@ -25,9 +25,9 @@ pub fn tell(skipped: &[SkippedMachine]) {
     }
 }
 
-/// The result of a command in which nothing has failed.
-pub fn verdict(skipped: &[SkippedMachine]) -> Result<(), Error> {
-    if skipped.is_empty() {
+/// The result of a command in which nothing has failed. Without the flag, only a selector has skipped machines.
+pub fn verdict(flag: SkipFlag, skipped: &[SkippedMachine]) -> Result<(), Error> {
+    if !flag.skip_unavailable || skipped.is_empty() {
         return Ok(());
     }
     let names = Vec::from_iter(skipped.iter().map(|entry| entry.machine.clone()));
@@ -39,12 +39,13 @@ pub fn verdict(skipped: &[SkippedMachine]) -> Result<(), Error> {
 
 /// The error of an order. A node of 0.5.0 refuses the flag as an unknown field.
 pub fn explain(error: ClientError) -> Error {
-    match &error {
-        ClientError::Problem { code, body, .. }
-            if code == Code::UnknownField.word() && body["field"] == SKIP_UNAVAILABLE =>
-        {
-            ClientError::OlderNode("--skip-unavailable: the node".to_owned()).into()
-        }
-        _ => error.into(),
+    if is_unknown(&error, SKIP_UNAVAILABLE) {
+        return ClientError::OlderNode("--skip-unavailable: the node".to_owned()).into();
     }
+    error.into()
+}
+
+/// Whether a node is too old to know this field of an order.
+pub fn is_unknown(error: &ClientError, field: &str) -> bool {
+    matches!(error, ClientError::Problem { code, body, .. } if code == Code::UnknownField.word() && body["field"] == field)
 }

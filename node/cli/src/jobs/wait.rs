@@ -5,7 +5,7 @@ use std::time::Duration;
 use clap::Args;
 use muster_types::jobs::{Job, JobState, SkippedMachine};
 
-use super::{counts, get, machines, show, skipped, summary};
+use super::{counts, get, machines, show, summary};
 use crate::duration::Timeout;
 use crate::resource::until;
 use crate::{Context, Error};
@@ -27,8 +27,8 @@ pub async fn run(
     until_over(context, id, None, timeout.0).await
 }
 
-/// Waits until the job has ended or is paused, and shows it. It is an error unless it is done. Only the command that has
-/// requested it knows the `skipped` machines.
+/// Waits until the job has ended or is paused, and shows it. It is an error unless it is done. The command that has
+/// requested it passes the `skipped` machines, because older nodes do not record them.
 pub async fn until_over(
     context: &Context,
     id: u64,
@@ -36,7 +36,10 @@ pub async fn until_over(
     timeout: Option<Duration>,
 ) -> Result<(), Error> {
     let is_new = skipped.is_some();
-    let skipped = skipped.unwrap_or_default();
+    let with_skipped = |job: Job| Job {
+        skipped: skipped.clone().unwrap_or(job.skipped),
+        ..job
+    };
     let (bar, asked) = (
         indicatif::ProgressBar::new_spinner(),
         std::cell::Cell::new(0),
@@ -68,10 +71,9 @@ pub async fn until_over(
         && context.printer.for_programs()
         && let Ok(job) = get(context, &id.to_string()).await
     {
-        let skipped = skipped.clone();
-        show(context, &Job { skipped, ..job }).await?;
+        show(context, &with_skipped(job)).await?;
     }
-    let job = Job { skipped, ..over? };
+    let job = with_skipped(over?);
     show(context, &job).await?;
     verdict(&job)
 }
@@ -89,7 +91,7 @@ fn goes_on_by_itself(job: &Job) -> bool {
 pub fn verdict(job: &Job) -> Result<(), Error> {
     let id = job.id;
     match job.phase {
-        JobState::Done => skipped::verdict(&job.skipped),
+        JobState::Done => Ok(()),
         JobState::Paused
             if job
                 .counts

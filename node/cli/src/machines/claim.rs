@@ -40,17 +40,8 @@ pub struct ClaimOptions {
     /// Spread the machines evenly over the values of this label, such as `rack`.
     #[arg(long, value_name = "LABEL")]
     spread: Option<String>,
-    /// Install the machines with this bootenv.
-    #[arg(long, value_name = "NAME")]
-    bootenv: Option<String>,
-    /// Let the public SSH keys in this file log in. Repeat the flag for several.
-    #[arg(long = "ssh-key-file", value_name = "FILE")]
-    ssh_key_files: Vec<PathBuf>,
-    /// Give this file to the OS as user data; `-` for standard input. It may be gzip, and is stored as a secret.
-    #[arg(long, value_name = "FILE")]
-    user_data_file: Option<PathBuf>,
     #[command(flatten)]
-    params: Params,
+    inputs: ClaimInputs,
     /// Let the claim expire after this time, such as 8h, which erases its machines. Default: as the pool says.
     #[arg(long, value_name = "TIME", value_parser = duration)]
     ttl: Option<Duration>,
@@ -69,24 +60,49 @@ pub struct ClaimOptions {
     timeout: Timeout,
 }
 
+/// What the machines of a claim are installed with.
+#[derive(Debug, Args)]
+pub struct ClaimInputs {
+    /// Install the machines with this bootenv.
+    #[arg(long, value_name = "NAME")]
+    bootenv: Option<String>,
+    /// Let the public SSH keys in this file log in. Repeat the flag for several.
+    #[arg(long = "ssh-key-file", value_name = "FILE")]
+    ssh_key_files: Vec<PathBuf>,
+    /// Give this file to the OS as user data; `-` for standard input. It may be gzip, and is stored as a secret.
+    #[arg(long, value_name = "FILE")]
+    user_data_file: Option<PathBuf>,
+    #[command(flatten)]
+    params: Params,
+}
+
+impl ClaimInputs {
+    /// A claim that has only these inputs.
+    pub async fn read(self, context: &Context) -> Result<NewClaim, Error> {
+        let user_data = self.user_data_file.as_deref().map(file_text::user_data);
+        Ok(NewClaim {
+            bootenv: self.bootenv,
+            ssh_keys: keys_in(&self.ssh_key_files)?,
+            user_data: user_data.transpose()?,
+            params: self.params.read(context).await?,
+            ..NewClaim::default()
+        })
+    }
+}
+
 type Order = Call<Claim, NewClaim>;
 
 pub async fn run(context: &Context, options: ClaimOptions) -> Result<(), Error> {
     let mode = options.mode;
-    let user_data = options.user_data_file.as_deref().map(file_text::user_data);
     let new = NewClaim {
-        creation: None,
         pool: options.pool,
         holder: options.holder,
         count: Some(options.count),
         r#where: options.selector.condition()?,
         spread: options.spread,
-        bootenv: options.bootenv,
-        ssh_keys: keys_in(&options.ssh_key_files)?,
-        user_data: user_data.transpose()?,
-        params: options.params.read(context).await?,
         power: options.power,
         ttl_secs: options.ttl.map(|ttl| ttl.as_secs()),
+        ..options.inputs.read(context).await?
     };
     let order = forced(
         Call::to(&CLAIM_MACHINES, &[]).body(&new).newer(),
@@ -101,7 +117,7 @@ pub async fn run(context: &Context, options: ClaimOptions) -> Result<(), Error> 
     }
     let ready = async {
         warn(&claim_when_free(context, &order).await?, options.power)?;
-        until_ready(context, &new).await
+        until_ready(context, &new.holder, &new.pool, GO_ON, |_| true).await
     };
     let answer = options.timeout.limit(ready, GO_ON).await?;
     print(context, &answer)?;
@@ -144,13 +160,19 @@ async fn send(context: &Context, order: Order) -> Result<Result<Value, String>, 
     }
 }
 
-/// Waits until all machines of the claim are ready or have failed, and returns the claim.
-async fn until_ready(context: &Context, new: &NewClaim) -> Result<Value, Error> {
+/// Waits until the machines of a claim that count are ready or have failed, and returns the claim.
+pub async fn until_ready(
+    context: &Context,
+    holder: &str,
+    pool: &str,
+    goes_on: &str,
+    counts: impl Fn(&ClaimedMachine) -> bool,
+) -> Result<Value, Error> {
     let query = ClaimsQuery {
-        holder: Some(new.holder.clone()),
-        pool: Some(new.pool.clone()),
+        holder: Some(holder.to_owned()),
+        pool: Some(pool.to_owned()),
     };
-    until(GO_ON, async || {
+    until(goes_on, async || {
         let call = Call::to(&LIST_CLAIMS, &[]).with(&query).newer();
         let Some(answer) = items(context.client.json(call).await?).pop() else {
             return Err(Error::Failed(
@@ -161,7 +183,7 @@ async fn until_ready(context: &Context, new: &NewClaim) -> Result<Value, Error> 
         let has_ended = claim
             .machines
             .iter()
-            .all(|it| !is_at_work(it) || failure(it).is_some());
+            .all(|machine| !counts(machine) || !is_at_work(machine) || failure(machine).is_some());
         Ok(has_ended.then_some(answer))
     })
     .await
@@ -171,13 +193,16 @@ fn is_at_work(machine: &ClaimedMachine) -> bool {
     match (&machine.install, &machine.power) {
         (Some(install), _) => install.ended_at.is_none(),
         (None, Some(order)) => order.ended_at.is_none(),
-        (None, None) => false,
+        (None, None) => machine.preparing.is_some(),
     }
 }
 
 /// Why a machine will not become ready by itself.
 fn failure(machine: &ClaimedMachine) -> Option<String> {
     let name = &machine.name;
+    if let Some(why) = &machine.preparation_failure {
+        return Some(format!("{name} was not handed over: {why}"));
+    }
     match machine
         .install
         .as_ref()
@@ -202,7 +227,7 @@ fn failure(machine: &ClaimedMachine) -> Option<String> {
     }
 }
 
-fn verdict(claim: &Claim) -> Result<(), Error> {
+pub fn verdict(claim: &Claim) -> Result<(), Error> {
     let failures = Vec::from_iter(claim.machines.iter().filter_map(failure));
     if failures.is_empty() {
         return Ok(());
@@ -217,7 +242,10 @@ fn verdict(claim: &Claim) -> Result<(), Error> {
 fn warn(answer: &Value, has_ordered_power: bool) -> Result<(), Error> {
     let claim: Claim = read(answer)?;
     crate::requests::warn(&claim.warnings);
-    let unswitched = claim.machines.iter().filter(|it| it.power.is_none());
+    let unswitched = claim
+        .machines
+        .iter()
+        .filter(|machine| machine.power.is_none() && machine.preparing.is_none());
     for machine in unswitched.filter(|_| has_ordered_power) {
         let name = &machine.name;
         eprintln!(
@@ -228,13 +256,14 @@ fn warn(answer: &Value, has_ordered_power: bool) -> Result<(), Error> {
 }
 
 /// Programs get the whole claim, and people its machines.
-fn print(context: &Context, answer: &Value) -> Result<(), Error> {
+pub fn print(context: &Context, answer: &Value) -> Result<(), Error> {
     if context.printer.for_programs() {
         return context.printer.object(answer);
     }
     let claim: Claim = read(answer)?;
     let rows = claim.machines.iter().map(|machine| {
         let phase = machine.install.as_ref().map(|it| it.phase.as_str());
+        let phase = phase.or(machine.preparing.map(|_| "preparing"));
         json!({"name": machine.name, "address": machine.address, "addresses6": machine.addresses6,
             "macs": machine.macs, "phase": phase})
     });

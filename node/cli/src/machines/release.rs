@@ -12,7 +12,7 @@ use muster_types::claims::{
 use super::pools;
 use crate::duration::Timeout;
 use crate::requests::warn;
-use crate::resource::{Mode, until};
+use crate::resource::{Mode, plan, until};
 use crate::{Context, Error, confirm};
 
 const GOES_ON: &str = "the cluster goes on with the release; see `muster machines claims`";
@@ -50,14 +50,22 @@ pub async fn run(context: &Context, options: ReleaseOptions) -> Result<(), Error
     if !options.yes && !mode.dry_run && confirm::can_ask() {
         ask(&context.client.ask(call.clone().dry_run()).await?)?;
     }
-    let (PooledMachinePage { page, warnings, .. }, json) =
-        context.client.ask_with_json(mode.of(call)).await?;
+    let (
+        PooledMachinePage {
+            page,
+            warnings,
+            plan,
+            ..
+        },
+        json,
+    ) = context.client.ask_with_json(mode.of(call)).await?;
     warn(&warnings);
     if page.items.is_empty() {
         eprintln!("muster: there is nothing to release");
     }
     pools::print(context, json, mode)?;
     if mode.dry_run {
+        plan::tell(&plan);
         for failure in failures(&page.items) {
             eprintln!("muster: warning: {failure}");
         }
@@ -80,6 +88,7 @@ pub async fn run(context: &Context, options: ReleaseOptions) -> Result<(), Error
 fn ask(
     PooledMachinePage {
         page: foreseen,
+        plan,
         warnings,
         ..
     }: &PooledMachinePage,
@@ -96,6 +105,7 @@ fn ask(
     eprintln!(
         "muster: this will release {names}; the workflow of a pool erases all disks, unless the pool names another one"
     );
+    plan::tell(plan);
     confirm::require("Continue?")
 }
 

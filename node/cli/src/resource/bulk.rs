@@ -1,20 +1,23 @@
 //! Changes all objects that a selector chooses: finds them, asks, and sends them in pieces.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use clap::Args;
 use muster_client::Call;
 use muster_types::bulk;
 use muster_types::bulk::{Bulk, BulkItem, BulkResult, Outcome};
+use muster_types::lifecycle::PlannedEffect;
 use muster_types::limits::PIECE_MAX;
 use muster_types::resource::Resource;
+use muster_types::values::to_json;
 use serde::Serialize;
 use serde_json::json;
 
 use super::list::search;
 use super::select::Selector;
 use super::write::Mode;
-use super::{diff, impact};
+use super::{diff, impact, plan};
 use crate::output::with_header;
 use crate::requests::{Sent, items, pages, singular, tell, tell_of_trial};
 use crate::{Context, Error, confirm};
@@ -89,7 +92,7 @@ impl Many {
         change: T,
     ) -> Result<Sending, Error> {
         let condition = self.selector.condition()?;
-        let keys = self.keys(context, resource).await?;
+        let (mut keys, mut spared) = (self.keys(context, resource).await?, Vec::new());
         let select = bulk::Selector {
             r#where: condition,
             ..Default::default()
@@ -102,38 +105,47 @@ impl Many {
                 singular(resource)
             );
         } else if !self.yes && !self.mode.dry_run {
-            let noun = if keys.len() == 1 {
-                singular(resource)
-            } else {
-                resource
-            };
-            eprintln!(
-                "muster: this will {verb} {} {noun}: {}",
-                keys.len(),
-                confirm::some_of(&keys)
-            );
-            if confirm::can_ask() && impact::can_hurt(resource) {
-                tell_beforehand(context, &call, &mut body, &keys).await?;
-            }
-            confirm::require("Continue?")?;
+            let foreseen = foresee(context, resource, &call, &mut body, &keys).await?;
+            ask((resource, verb), &keys, &foreseen)?;
+            // The person was told that these are skipped, so they stay out even if that changes meanwhile.
+            spared = foreseen.into_iter().filter(is_skipped).collect();
         }
-        let (mut outcomes, mut failure) = (Vec::new(), None);
-        for piece in keys.chunks(PIECE_MAX) {
-            let left = piece
-                .iter()
-                .map(|key| json!({"key": key, "outcome": Outcome::Left}));
-            let mut left = Sent::all(left.collect())?;
-            if failure.is_none() {
-                failure = send(context, &call, &mut body, &mut left, &mut outcomes)
-                    .await
-                    .err();
-            }
-            outcomes.extend(left);
+        let names = BTreeSet::from_iter(spared.iter().map(|item| &item.key));
+        keys.retain(|key| !names.contains(key));
+        let mut sent = send_pieces(context, &call, body, &keys).await?;
+        if !spared.is_empty() {
+            sent.outcomes
+                .extend(Sent::all(spared.iter().map(to_json).collect())?);
+            sent.outcomes
+                .sort_by(|left, right| left.key.cmp(&right.key));
         }
-        match failure {
-            Some(error) if outcomes.iter().all(|it| it.outcome == Outcome::Left) => Err(error),
-            failure => Ok(Sending { outcomes, failure }),
+        Ok(sent)
+    }
+
+    /// As [`Many::run`], or without a selector for the machines with these keys. Nobody is asked about those.
+    pub async fn run_on_machines<T: Clone + Serialize>(
+        &self,
+        context: &Context,
+        verb: &str,
+        keys: &[String],
+        call: Call<BulkResult, Bulk<T>>,
+        change: T,
+    ) -> Result<(), Error> {
+        if self.selects() {
+            return self
+                .run(context, ("machines", verb), call, change, true)
+                .await;
         }
+        let body = Bulk {
+            select: bulk::Selector::default(),
+            change,
+        };
+        let call = self.mode.of(call.newer().patience(PIECE_WAIT));
+        self.report(
+            context,
+            send_pieces(context, &call, body, keys).await?,
+            true,
+        )
     }
 
     /// Prints what became of each object. It is an error unless all are as they should be.
@@ -156,6 +168,9 @@ impl Many {
         for outcome in &outcomes {
             tell_of_trial(&outcome.told);
             tell(&outcome.told);
+        }
+        if self.mode.dry_run {
+            plan::tell(outcomes.iter().flat_map(|item| &item.plan));
         }
         if context.printer.for_programs() {
             context.printer.list(Sent::json_of(outcomes), &[])?;
@@ -206,21 +221,91 @@ impl Many {
     }
 }
 
-/// Prints the warnings of a dry run, which say whom the change hurts.
-async fn tell_beforehand<T: Clone + Serialize>(
+/// On a terminal: what a dry run says about each object.
+async fn foresee<T: Clone + Serialize>(
     context: &Context,
+    resource: &str,
     call: &Call<BulkResult, Bulk<T>>,
     body: &mut Bulk<T>,
     keys: &[String],
-) -> Result<(), Error> {
-    for piece in keys.chunks(PIECE_MAX) {
-        body.select.keys = Some(piece.iter().cloned().collect());
-        let answer = impact::preview(context, call.clone().body(body).dry_run()).await?;
-        for item in answer.iter().flat_map(|it| &it.items) {
-            tell(&item.told);
-        }
+) -> Result<Vec<BulkItem>, Error> {
+    let mut items = Vec::new();
+    if !confirm::can_ask() || !impact::can_hurt(resource) {
+        return Ok(items);
     }
-    Ok(())
+    let mut rest = keys.to_vec();
+    while !rest.is_empty() {
+        body.select.keys = Some(rest.drain(..rest.len().min(PIECE_MAX)).collect());
+        let answer = impact::preview(context, call.clone().body(body).dry_run()).await?;
+        let (left, seen): (Vec<_>, Vec<_>) = answer
+            .into_iter()
+            .flat_map(|answer| answer.items)
+            .partition(|item| item.outcome == Outcome::Left);
+        if !seen.is_empty() {
+            rest.extend(left.into_iter().map(|item| item.key));
+        }
+        items.extend(seen);
+    }
+    Ok(items)
+}
+
+fn is_skipped(item: &BulkItem) -> bool {
+    item.plan
+        .as_ref()
+        .is_some_and(|plan| plan.effect == PlannedEffect::Skipped)
+}
+
+/// Says what will be done and whom it hurts, and asks.
+fn ask(
+    (resource, verb): (&str, &str),
+    keys: &[String],
+    foreseen: &[BulkItem],
+) -> Result<(), Error> {
+    let skipped = BTreeSet::from_iter(
+        foreseen
+            .iter()
+            .filter(|item| is_skipped(item))
+            .map(|item| &item.key),
+    );
+    let keys = Vec::from_iter(keys.iter().filter(|key| !skipped.contains(key)).cloned());
+    let noun = match keys.len() {
+        0 => return Ok(()),
+        1 => singular(resource),
+        _ => resource,
+    };
+    eprintln!(
+        "muster: this will {verb} {} {noun}: {}",
+        keys.len(),
+        confirm::some_of(&keys)
+    );
+    plan::tell(foreseen.iter().flat_map(|item| &item.plan));
+    foreseen.iter().for_each(|item| tell(&item.told));
+    confirm::require("Continue?")
+}
+
+async fn send_pieces<T: Clone + Serialize>(
+    context: &Context,
+    call: &Call<BulkResult, Bulk<T>>,
+    mut body: Bulk<T>,
+    keys: &[String],
+) -> Result<Sending, Error> {
+    let (mut outcomes, mut failure) = (Vec::new(), None);
+    for piece in keys.chunks(PIECE_MAX) {
+        let left = piece
+            .iter()
+            .map(|key| json!({"key": key, "outcome": Outcome::Left}));
+        let mut left = Sent::all(left.collect())?;
+        if failure.is_none() {
+            failure = send(context, call, &mut body, &mut left, &mut outcomes)
+                .await
+                .err();
+        }
+        outcomes.extend(left);
+    }
+    match failure {
+        Some(error) if outcomes.iter().all(|it| it.outcome == Outcome::Left) => Err(error),
+        failure => Ok(Sending { outcomes, failure }),
+    }
 }
 
 /// Sends one piece until nothing of it is `left`, or it makes no progress.

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use clap::Args;
 use muster_client::{Call, Error as ClientError};
-use muster_types::fields::ADDRESSES6;
+use muster_types::fields::{ADDRESSES6, STATUS};
 use muster_types::limits::PAGE_MAX;
 use muster_types::objects::{LIST_OBJECTS, Match, Matches, SEARCH, SearchQuery};
 use muster_types::values::to_json;
@@ -80,7 +80,7 @@ pub async fn print_usual(
     if context.printer.for_programs() {
         return print(context, &plain.unwrap_or(search), &[]).await;
     }
-    let columns = columns(resource);
+    let mut columns = columns(resource);
     // The table has a column for these only if a machine has an IPv6 address.
     let optional: &[&str] = if resource == "machines" {
         &[ADDRESSES6]
@@ -91,16 +91,16 @@ pub async fn print_usual(
         let fields = [columns, optional].concat().join(",");
         print(context, &search.clone().query("fields", fields), columns).await
     };
-    let printed = match (table(columns, optional).await, columns) {
-        // Nodes of 0.3.0 do not know `roles_from`, and those of 0.5.0 know neither `in_use` nor `addresses6`.
-        (
-            Err(Error::Api(ClientError::Problem {
-                status: 400 | 422, ..
-            })),
-            [others @ .., "roles_from" | "in_use"],
-        ) => table(others, &[]).await,
-        (printed, _) => printed,
-    };
+    let mut printed = table(columns, optional).await;
+    // Nodes of 0.3.0 do not know `roles_from`, those of 0.5.0 neither `in_use` nor `addresses6`, and those of 0.6.0 not `status`.
+    while let Err(Error::Api(ClientError::Problem {
+        status: 400 | 422, ..
+    })) = printed
+        && let [older @ .., newest @ ("roles_from" | "in_use" | STATUS)] = columns
+    {
+        printed = table(older, if *newest == STATUS { optional } else { &[] }).await;
+        columns = older;
+    }
     match (printed, plain) {
         (Err(Error::Api(ClientError::OlderNode(_))), Some(plain)) => {
             print(context, &plain, &stored_columns(resource)).await

@@ -10,6 +10,7 @@ pub mod impact;
 pub mod kinds;
 pub mod list;
 mod omissions;
+pub mod plan;
 mod poll;
 mod secrets;
 pub mod select;

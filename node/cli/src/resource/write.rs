@@ -11,12 +11,13 @@ use muster_types::apply::{APPLY, Bundle};
 use muster_types::bulk::{BULK_DELETE, BULK_PATCH, DeleteAll, PatchAll};
 use muster_types::endpoint::Endpoint;
 use muster_types::headers::JSON_PATCH;
+use muster_types::lifecycle::PlannedMachine;
 use muster_types::objects::{CREATE_OBJECT, DELETE_OBJECT, ObjectBody, PATCH_OBJECT, PatchBody};
 use serde_json::Value;
 
 use super::bulk::Many;
-use super::diff;
-use super::impact::Said;
+use super::impact::{self, Said};
+use super::{diff, plan};
 use crate::confirm;
 use crate::files::{self, Contents, FileArgument};
 use crate::node_removal;
@@ -95,7 +96,8 @@ impl Mode {
         }
     }
 
-    /// On a terminal, says which machines in use a write would harm, and asks. Otherwise its answer says so.
+    /// On a terminal, says which machines in use a write would harm and which OS it would erase, and asks.
+    /// Otherwise its answer says so.
     pub async fn confirm_use<A, B, Q>(
         self,
         context: &Context,
@@ -105,15 +107,24 @@ impl Mode {
         if self.dry_run || yes || !confirm::can_ask() {
             return Ok(());
         }
-        Said::before(context, "machines", &call.cast())
+        let call: Call = call.cast();
+        let foreseen = impact::preview(context, call.rehearsed())
             .await?
-            .confirm()
+            .unwrap_or_default();
+        let said = Said::now(foreseen.hurts);
+        if !plan::erases_os(&foreseen.plan) {
+            return said.confirm();
+        }
+        plan::tell(&foreseen.plan);
+        confirm::require("Continue?")
     }
 
     /// Prints the answers of dry runs.
     pub fn print_changes(self, context: &Context, answers: Vec<Value>) -> Result<(), Error> {
         for answer in &answers {
             tell_of_trial(&told_in(answer)?);
+            let planned: Option<Vec<PlannedMachine>> = crate::requests::read(&answer["plan"])?;
+            plan::tell(planned.iter().flatten());
         }
         diff::print(
             context.printer,

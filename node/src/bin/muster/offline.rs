@@ -274,6 +274,12 @@ fn of_row(state: &State, row: Row) -> Option<(Revision, String, Value)> {
         Row::Unerased(unerased) => (whole, "unerased".into(), json!(unerased)),
         Row::Health(health) => (whole, "health".into(), json!(health)),
         Row::BlockedAddress(blocked) => (whole, "blocked_address".into(), json!(blocked)),
+        Row::Lifecycle(lifecycle) => (whole, "lifecycle".into(), json!(lifecycle)),
+        Row::DeletedMachine(deleted) => (
+            whole,
+            "deleted_machine".into(),
+            json!({"name": deleted.name, "at": deleted.at, "lifecycle": deleted.lifecycle}),
+        ),
         Row::PoolExit(exit) => (whole, "pool_exit".into(), json!(exit)),
         Row::Claim(it) => {
             let sealed: Map<String, Value> = it

@@ -176,6 +176,7 @@ fn of_pending(pending: &PendingAction) -> Finding {
         PendingAction::Install { machine, .. } | PendingAction::Release { machine, .. } => {
             finding.about("machine", machine)
         }
+        PendingAction::Claim { holder, .. } => finding.about("claim", holder),
         PendingAction::Job { id, .. } => finding.about("job", &id.to_string()),
         PendingAction::Rule(name) => finding.about("rule", name),
     }

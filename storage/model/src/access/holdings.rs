@@ -14,6 +14,8 @@ pub(super) type Holdings = BTreeMap<String, Holding>;
 pub(super) struct Holding {
     pool: String,
     pub first_job: u64,
+    /// Why the user can only read it for now.
+    pub obstacle: Option<String>,
 }
 
 /// The machines that a user holds, if these rules may depend on them.
@@ -25,6 +27,7 @@ pub(super) fn holdings(state: &State, user: &str, rules: &Rules) -> Holdings {
         let holding = Holding {
             pool: pooled.pool.clone(),
             first_job: pooled.first_job,
+            obstacle: state.why_holder_waits(pooled),
         };
         let machine = state.machine_with_uuid(pooled.machine)?;
         Some((machine.name.clone(), holding))
@@ -42,6 +45,7 @@ impl Rules {
             Part::All => return false,
             Part::Any => Target::any(Scope::POOLS),
             Part::One(name) => match held.get(&**name) {
+                Some(holding) if holding.obstacle.is_some() && verb != Verb::Read => return false,
                 Some(holding) => Target::named(Scope::POOLS, holding.pool.as_str()),
                 None => return false,
             },
@@ -81,10 +85,21 @@ impl Rights {
         limits.min().unwrap_or(0)
     }
 
-    /// Whether a machine may be released: by who has claimed it, or by who manages its pool.
-    pub fn may_release(&self, pooled: &Pooled) -> bool {
+    /// Whether the user has claimed a machine and may still claim, or manages its pool.
+    pub fn holds_or_manages(&self, pooled: &Pooled) -> bool {
         let pool = Target::named(Scope::POOLS, pooled.pool.as_str());
         let is_own = pooled.user.as_ref().is_some_and(|it| it.0 == self.user());
         is_own && self.may(Verb::Claim, &pool) || self.may(Verb::Write, &pool)
+    }
+
+    /// Whether a machine may be released.
+    pub fn may_release(&self, state: &State, pooled: &Pooled) -> bool {
+        match state.why_operator_releases(pooled) {
+            Some(_) => self.may(
+                Verb::Write,
+                &Target::named(Scope::POOLS, pooled.pool.as_str()),
+            ),
+            None => self.holds_or_manages(pooled),
+        }
     }
 }

@@ -4,7 +4,7 @@ use std::sync::{Arc, LazyLock};
 
 use super::holdings::{Holdings, holdings};
 use super::rule::{Rule, Verb};
-use super::target::{Scope, Target};
+use super::target::{Part, Scope, Target};
 use super::{ADMIN, JOBS};
 use crate::{
     Feature, Listed as _, Machine, Object, ObjectKind, Provider, Record, Role, Sha256, State,
@@ -112,6 +112,16 @@ impl Rights {
         self.held.contains_key(machine)
     }
 
+    /// Why the user cannot work on a machine although it is theirs.
+    pub(super) fn holder_obstacle(&self, target: &Target<'_>) -> Option<&str> {
+        match &target.key {
+            Part::One(name) if target.scope == Scope::MACHINES => {
+                self.held.get(&**name)?.obstacle.as_deref()
+            }
+            _ => None,
+        }
+    }
+
     /// The rights of root on the socket of a node. They do not depend on the state.
     pub fn of_root() -> Self {
         Self {
@@ -178,10 +188,13 @@ impl Rights {
             }
         };
         self.may(Verb::Read, &Target::all(Scope::MACHINES).field(JOBS))
-            || state.job(job).is_some()
-                && state
-                    .runs(job)
-                    .all(|it| state.machine_with_uuid(it.machine).is_some_and(reads))
+            || state.job(job).is_some_and(|(job, _)| {
+                job.skipped
+                    .iter()
+                    .all(|skipped| state.machine_with_uuid(skipped.machine).is_none_or(reads))
+            }) && state
+                .runs(job)
+                .all(|it| state.machine_with_uuid(it.machine).is_some_and(reads))
     }
 
     /// Whether everything is allowed.

@@ -3,6 +3,7 @@
 mod accounts;
 mod claims;
 mod jobs;
+mod lifecycle;
 mod objects;
 mod rename;
 mod tenant_isolation;
@@ -87,6 +88,9 @@ impl Rights {
     }
 
     fn lacks(&self, verb: Verb, target: &Target<'_>) -> Denied {
+        if let Some(why) = self.holder_obstacle(target) {
+            return Denied::because(verb, target, why);
+        }
         let token = if self.is_narrowed() {
             "this token of "
         } else {
@@ -261,6 +265,7 @@ impl<'a> Check<'a> {
             }
             Command::Job(command) => self.job(command),
             Command::Claim(command) => self.claim(command),
+            Command::Lifecycle(command) => self.lifecycle(command),
             Command::AddToken(token) => self.add_token(token),
             Command::RevokeTokens { user } => self.manage_tokens(user),
             Command::RevokeToken { hash } if rights.token == Some(*hash) => Ok(()),

@@ -98,6 +98,30 @@ pub enum ClaimCommand {
         /// The encrypted values of those params.
         sealed: BTreeMap<String, Sealed>,
     },
+    /// Gives a claim new inputs, and installs its machines again. Since schema 8.
+    Rebuild(RebuildOrder),
+}
+
+/// New inputs for a claim.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct RebuildOrder {
+    /// Its holder.
+    pub holder: String,
+    /// Its pool.
+    pub pool: String,
+    /// Its id. Any other claim is refused.
+    pub id: Revision,
+    /// Those of its machines that are installed.
+    pub machines: Vec<Uuid>,
+    /// The bootenv that installs them.
+    pub bootenv: String,
+    /// Whether machines that have a BMC are booted from the network.
+    pub power: bool,
+    /// All params that the claim has from now on.
+    pub params: BTreeMap<String, Value>,
+    /// Those of them that are secret.
+    pub sealed: BTreeMap<String, Sealed>,
 }
 
 /// What somebody claims.

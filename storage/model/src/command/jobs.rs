@@ -8,7 +8,7 @@ use uuid::Uuid;
 
 use crate::{
     AgentHost, AgentProcess, Attempt, Bmc, Log, NextAction, OutputValue, ReturnedFile, Revision,
-    Sealed, Sha256, Task,
+    Sealed, Sha256, SkippedTarget, Task,
 };
 
 /// A write about a job or an agent.
@@ -119,6 +119,9 @@ pub struct JobOrder {
     /// See [`Job::hides_reservations`](crate::Job::hides_reservations).
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub hides_reservations: bool,
+    /// See [`Job::skipped`](crate::Job::skipped).
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub skipped: Vec<SkippedTarget>,
 }
 
 /// What a person can say about a job.

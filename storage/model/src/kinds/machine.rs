@@ -144,6 +144,7 @@ impl Kind for Machine {
         "last_seen",
         "available",
         "in_use",
+        "status",
     ];
 
     fn key(&self) -> String {

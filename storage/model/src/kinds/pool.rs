@@ -4,9 +4,10 @@ use serde::{Deserialize, Serialize};
 use super::{HelpGroup, Kind, ObjectKind, Reference, Workflow};
 use crate::command::Rejection;
 use crate::compat::kept_by_put;
+use crate::expression::Selector;
 use crate::rules::{check_name, invalid};
 use crate::state::State;
-use crate::{ClaimExpiry, MachineClaim};
+use crate::{Actor, ClaimExpiry, Machine, MachineClaim, SelectorSyntax};
 
 /// Machines that people and programs can claim. `muster machines offer` puts them into it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -33,17 +34,44 @@ pub struct MachinePool {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(extend("examples" = [604_800]), transform = kept_by_put)]
     pub claim_ttl_secs: Option<u32>,
+    /// A workflow that must succeed on a claimed machine before its holder gets it. It does not get the claim's params,
+    /// but has `claim-pool`, `claim-user` and `claim-holder`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(extend("examples" = ["set-vlan"]), transform = kept_by_put)]
+    pub claim_workflow: Option<String>,
+    /// Claims get only those offered machines whose labels fit this selector. Default: all.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(extend("examples" = ["status=active"]), transform = kept_by_put)]
+    pub selector: Option<String>,
 }
 
 impl MachinePool {
     /// The workflow of a pool that names none.
     pub const DEFAULT_WORKFLOW: &str = "release";
 
+    /// In whose name the workflows of the pool with this name run.
+    pub fn actor(name: &str) -> Actor {
+        Actor(format!("pool:{name}"))
+    }
+
     /// Whether a claim may set this param.
     pub fn allows_param(&self, name: &str) -> bool {
         let is_listed = |listed: &Vec<String>| listed.iter().any(|allowed| allowed == name);
         [MachineClaim::SSH_KEYS, MachineClaim::USER_DATA].contains(&name)
             || self.claim_params.as_ref().is_none_or(is_listed)
+    }
+
+    /// Whether a machine fits the selector.
+    pub fn selects(&self, machine: &Machine) -> bool {
+        self.parsed_selector()
+            .is_none_or(|parsed| parsed.is_ok_and(|selector| selector.fits(machine)))
+    }
+
+    fn parsed_selector(&self) -> Option<Result<Selector, String>> {
+        Some(Selector::of_workflow(
+            self.selector.as_ref()?,
+            SelectorSyntax::Common,
+        ))
     }
 
     /// The longest lifetime that a holder can ask for.
@@ -72,7 +100,7 @@ impl Kind for MachinePool {
     }
 
     fn references(&self) -> impl Iterator<Item = Reference<'_>> {
-        let named = self.release_workflow.iter();
+        let named = self.release_workflow.iter().chain(&self.claim_workflow);
         named.map(|name| Reference::needed(ObjectKind::Workflow, name))
     }
 
@@ -80,6 +108,8 @@ impl Kind for MachinePool {
         let mut reasons = Vec::from_iter(check_name("name", &self.name).err());
         let problem = self.ttl_secs().and_then(ClaimExpiry::ttl_problem);
         reasons.extend(problem.map(|problem| invalid("claim_ttl_secs", problem)));
+        let problem = self.parsed_selector().and_then(Result::err);
+        reasons.extend(problem.map(|problem| invalid("selector", &problem)));
         reasons
     }
 

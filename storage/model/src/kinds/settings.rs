@@ -140,6 +140,11 @@ pub struct Settings {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     #[schemars(extend("examples" = [true]), transform = kept_by_put)]
     pub reservations_without_quorum: bool,
+    /// For how many days the BMC password and the secure params of a deleted machine are kept, for
+    /// `muster undelete --with-secrets`. With 0 they are purged at once. Default: 30.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(extend("examples" = [7]), transform = kept_by_put)]
+    pub deleted_secrets_days: Option<u16>,
 }
 
 /// How much space artifacts may use, and how nodes check and remove them.
@@ -308,6 +313,7 @@ impl Default for Settings {
             record_consoles: false,
             tftp_mtu: None,
             reservations_without_quorum: false,
+            deleted_secrets_days: None,
         }
     }
 }

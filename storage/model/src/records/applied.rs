@@ -74,6 +74,9 @@ pub struct Applied {
     /// The name of the file, without its directory, if the client has said it. Since schema 6.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub file: Option<String>,
+    /// Whether it has left the files of the set, and the prune has kept it because it is in use. Since schema 8.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_pruned: bool,
 }
 
 /// The bootenv that a file gave to a machine. It is needed to tell changes by people from changes by an install.

@@ -33,9 +33,9 @@ pub struct Pooled {
     pub holder: Option<String>,
     /// The user who has claimed it.
     pub user: Option<Actor>,
-    /// The job of its release.
+    /// The job of its release, or that of its claim workflow.
     pub job: Option<u64>,
-    /// Why its release has failed, or why it is withdrawn.
+    /// Why that job has failed, or why it is withdrawn.
     pub why: String,
     /// Whether it was withdrawn before its release had succeeded, or by a restore.
     pub is_withdrawn: bool,
@@ -49,10 +49,24 @@ pub struct Pooled {
     /// While it is free: the bootenv that a step of its release has given it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub left_in: Option<String>,
-    /// The bootenv whose install had failed when a claim ended.
+    /// The bootenv whose install had failed when a claim ended, or the claim workflow that had failed.
     /// An offer clears it, as does a later claim that ends installed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub failed_install: Option<String>,
+    /// Set while it is held, and the claim workflow of its pool has not succeeded. Since schema 8, as is the next field.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub handover: Option<Handover>,
+    /// Whether an install was requested for it after its release had failed.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_reused: bool,
+}
+
+/// What a claim still has to do for a machine when the claim workflow has succeeded.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Handover {
+    /// Whether it powers the machine on.
+    pub power: bool,
 }
 
 /// A machine that was deleted before its release had succeeded. If it comes back, its row in the pool does too. Since

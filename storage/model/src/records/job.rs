@@ -58,6 +58,23 @@ pub struct Job {
     /// The schema at its order, whose rules its selectors keep. Since schema 7.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub schema: Option<u16>,
+    /// The requested machines that it has left out. Since schema 8.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub skipped: Vec<SkippedTarget>,
+}
+
+/// A machine that a job was requested for, and runs without.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct SkippedTarget {
+    /// The machine.
+    pub machine: Uuid,
+    /// Its name at that time.
+    pub name: String,
+    /// Why, as a word of the API.
+    pub reason: String,
+    /// Why, for people.
+    pub detail: String,
 }
 
 /// Steps in a row for which one rule holds. Of two blocks with a common step, one is inside the other.

@@ -115,6 +115,7 @@ impl State {
                     file: file.clone(),
                     fields: fields.clone(),
                     bootenv: bootenv.clone(),
+                    is_pruned: false,
                 };
                 self.apply_object(context, object, *read, applied)
             }
@@ -234,6 +235,7 @@ impl State {
             Command::Discovery(command) => self.execute_discovery(context, command),
             Command::Job(command) => self.execute_job(context, command),
             Command::Claim(command) => self.execute_claim(context, command),
+            Command::Lifecycle(command) => self.execute_lifecycle(context, command),
             Command::Saw { node, seen } => self.saw(context, *node, seen),
             Command::SawArch { machine, arch } => Ok(self.saw_arch(*machine, *arch)),
             Command::SawExternalLease { node, lease } => {

@@ -190,6 +190,7 @@ fn price(row: &Row) -> Option<(Budget, u64)> {
         Row::BlockedAddress(blocked) => {
             (Budget::of_kind(ObjectKind::Reservation), row_cost(blocked))
         }
+        Row::DeletedMachine(deleted) => (Budget::Objects, row_cost(deleted)),
         Row::PoolExit(exit) => (Budget::Claims, row_cost(exit)),
         Row::FormerMark(it) => (Budget::Marks, row_cost(it)),
         // Other events take about as much memory as they have stored bytes, and those have a limit.
@@ -210,6 +211,7 @@ fn price(row: &Row) -> Option<(Budget, u64)> {
         | Row::Identifier(_)
         | Row::Install(_)
         | Row::Lock(_)
+        | Row::Lifecycle(_)
         | Row::Timeline(_)
         | Row::Power(_)
         | Row::Agents(_) => return None,

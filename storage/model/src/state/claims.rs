@@ -3,11 +3,15 @@
 //!
 //! Here machines come into pools and leave them. `choice` says which ones a claim gets, `holding` gives them to it,
 //! `release` takes them back, and `unerased` remembers those that were deleted before they were erased.
-//! `expiry` ends claims whose time is up, and `transfer` gives them to other users.
+//! `expiry` ends claims whose time is up, and `transfer` gives them to other users. `handover` runs a pool's claim
+//! workflow, `rebuild` gives a claim new inputs, and `former_holders` keeps old claims from erasing machines.
 
 mod choice;
 mod expiry;
+mod former_holders;
+mod handover;
 mod holding;
+mod rebuild;
 mod release;
 mod table;
 mod transfer;
@@ -127,6 +131,7 @@ impl State {
                 let released = self.release_machines(context, machines, holder.as_deref(), *claim);
                 return released.map(Effect::Claimed);
             }
+            ClaimCommand::Rebuild(order) => self.rebuild_claim(context, order)?,
             ClaimCommand::Finish { holder, pool, id } => self.finish_claim(holder, pool, *id)?,
             ClaimCommand::Reseal {
                 holder,
@@ -262,13 +267,18 @@ impl State {
     /// Takes a machine out of its pool, and ends all of its boot tokens.
     fn leave_pool(&mut self, context: Context<'_>, machine: Uuid) {
         if self.supports(Feature::MachineUses) && self.pooled(machine).is_some() {
-            let exit = PoolExit {
-                machine,
-                revision: context.revision,
-            };
-            self.put(RowKey::PoolExit(machine), Some(Row::PoolExit(exit)));
+            self.end_boot_tokens(context, machine);
         }
         self.forget_pooled(context, machine);
+    }
+
+    /// Ends the boot tokens of a machine that is in no pool from now on.
+    pub(super) fn end_boot_tokens(&mut self, context: Context<'_>, machine: Uuid) {
+        let exit = PoolExit {
+            machine,
+            revision: context.revision,
+        };
+        self.put(RowKey::PoolExit(machine), Some(Row::PoolExit(exit)));
     }
 
     /// The rows of the machines that a claim holds.

@@ -27,6 +27,7 @@ impl State {
         copy.power.clone_from(&self.power);
         copy.jobs.clone_from(&self.jobs);
         copy.claims.clone_from(&self.claims);
+        copy.lifecycles.clone_from(&self.lifecycles);
         copy.discovery = self.discovery.rehearsed();
         copy.machines_by_mac.clone_from(&self.machines_by_mac);
         copy.machines_by_uuid.clone_from(&self.machines_by_uuid);

@@ -16,10 +16,10 @@ use crate::event::Change;
 use crate::journal::{Delivery, JournalFile, Receiver, Stream, TailEntry};
 use crate::schema::{self, Corrupt};
 use crate::{
-    Agents, Applied, BootReport, Discovered, FormerMark, HardwareHealth, Identifier, Install,
-    Inventory, Job, JobStatus, JoinToken, Lease, Lock, Mac, MachineClaim, Mark, Member, NodeId,
-    Object, ObjectKind, Output, PoolExit, Pooled, Power, ProviderKeys, Record, Revision, Run,
-    Sha256, Tally, Timeline, Token, UnerasedMachine,
+    Agents, Applied, BootReport, DeletedMachine, Discovered, FormerMark, HardwareHealth,
+    Identifier, Install, Inventory, Job, JobStatus, JoinToken, Lease, Lifecycle, Lock, Mac,
+    MachineClaim, Mark, Member, NodeId, Object, ObjectKind, Output, PoolExit, Pooled, Power,
+    ProviderKeys, Record, Revision, Run, Sha256, Tally, Timeline, Token, UnerasedMachine,
 };
 
 /// The key of a row. Its encoded form begins with a byte for the table, and sorts in the same order as the table.
@@ -97,6 +97,10 @@ pub enum RowKey {
     Health(Uuid),
     /// The address of a changed reservation. Since schema 8.
     BlockedAddress(Ipv4Addr),
+    /// The lifecycle of a machine, by its UUID. Since schema 8.
+    Lifecycle(Uuid),
+    /// A deleted machine, by the UUID that it had and the revision of its deletion. Since schema 8.
+    DeletedMachine(Uuid, Revision),
 }
 
 /// The value of a row.
@@ -175,6 +179,10 @@ pub enum Row {
     Health(Arc<HardwareHealth>),
     /// See [`RowKey::BlockedAddress`].
     BlockedAddress(BlockedAddress),
+    /// See [`RowKey::Lifecycle`].
+    Lifecycle(Arc<Lifecycle>),
+    /// See [`RowKey::DeletedMachine`].
+    DeletedMachine(Arc<DeletedMachine>),
 }
 
 /// A row to write, or to delete if it has no value.
@@ -239,6 +247,11 @@ impl RowKey {
             Self::PoolExit(machine) => table(33, machine.as_bytes()),
             Self::Health(machine) => table(35, machine.as_bytes()),
             Self::BlockedAddress(address) => table(36, &address.octets()),
+            Self::Lifecycle(machine) => table(37, machine.as_bytes()),
+            Self::DeletedMachine(machine, revision) => table(
+                38,
+                &[&machine.as_bytes()[..], &revision.0.to_be_bytes()].concat(),
+            ),
         }
     }
 }
@@ -282,6 +295,10 @@ impl Row {
             Self::PoolExit(exit) => RowKey::PoolExit(exit.machine),
             Self::Health(health) => RowKey::Health(health.machine),
             Self::BlockedAddress(blocked) => RowKey::BlockedAddress(blocked.address),
+            Self::Lifecycle(lifecycle) => RowKey::Lifecycle(lifecycle.machine),
+            Self::DeletedMachine(deleted) => {
+                RowKey::DeletedMachine(deleted.lifecycle.machine, deleted.revision)
+            }
             Self::Applied(applied) => {
                 RowKey::Applied(applied.kind, applied.set.row_key(&applied.key))
             }

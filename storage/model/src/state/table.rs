@@ -17,6 +17,7 @@ use super::dhcp::without_quorum::{BlockedAddress, RemovedNode};
 use super::discovery::DiscoveryTables;
 use super::dns::host_names::HostNames;
 use super::jobs::JobTables;
+use super::lifecycle::LifecycleTables;
 use super::objects::label_index::LabelIndex;
 use super::power::PowerTable;
 use super::row::{Digest, Row, RowKey, RowWrite};
@@ -62,6 +63,7 @@ pub struct State {
     pub(super) discovery: DiscoveryTables,
     pub(super) jobs: JobTables,
     pub(super) claims: ClaimTables,
+    pub(super) lifecycles: LifecycleTables,
     pub(super) provider_keys: BTreeMap<String, ProviderKeys>,
     // The fields from here on are computed from the rows by `index`.
     pub(crate) machines_by_mac: BTreeMap<Mac, String>,
@@ -253,6 +255,7 @@ impl State {
             .chain(self.discovery.rows())
             .chain(self.jobs.rows())
             .chain(self.claims.rows())
+            .chain(self.lifecycles.rows())
             .chain(self.provider_keys.values().cloned().map(Row::ProviderKeys))
             .map(|row| (row.key(0), row));
         rows.extend(others);
@@ -508,6 +511,9 @@ impl State {
                 .map(Row::ProviderKeys),
             (RowKey::ProviderKeys(issuer), _) => {
                 self.provider_keys.remove(issuer).map(Row::ProviderKeys)
+            }
+            (RowKey::Lifecycle(_) | RowKey::DeletedMachine(..), row) => {
+                self.lifecycles.index(key, row)
             }
             (RowKey::Health(machine), row) => self.power.index_health(*machine, row),
             (RowKey::Power(machine), row) => self.power.index(*machine, row),

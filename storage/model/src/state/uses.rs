@@ -33,6 +33,8 @@ pub enum MachineUse {
         /// Its last holder.
         holder: String,
     },
+    /// Its release has failed, and it was installed again since.
+    Reused,
     /// It is free in this pool, so a claim can take it at any time.
     Pool(String),
     /// It was in this pool when the backup was made. The old cluster may have given it to somebody since.
@@ -59,6 +61,7 @@ impl State {
         let mut uses = Vec::new();
         if let Some(pooled) = self.pooled(machine.uuid) {
             uses.extend(use_by_pool(pooled));
+            uses.extend(pooled.is_reused.then_some(MachineUse::Reused));
             uses.extend(
                 self.is_restored(pooled)
                     .then(|| MachineUse::Restored(pooled.pool.clone())),
@@ -81,7 +84,7 @@ impl State {
     }
 
     /// The uses that the params of a machine mark.
-    pub(super) fn purposes_of<'a>(
+    pub fn purposes_of<'a>(
         &'a self,
         machine: &'a Machine,
     ) -> impl Iterator<Item = MachineUse> + 'a {
@@ -253,6 +256,7 @@ impl fmt::Display for MachineUse {
         match self {
             Self::Claim { holder, user } => write!(f, "held by `{holder}` of user `{user}`"),
             Self::Unerased { holder } => write!(f, "not yet erased after its holder `{holder}`"),
+            Self::Reused => f.write_str("installed anew since its release failed"),
             Self::Pool(pool) => write!(f, "free in pool `{pool}`"),
             Self::Restored(pool) => write!(
                 f,

@@ -4,8 +4,8 @@ use uuid::Uuid;
 
 use super::{Check, Denied};
 use crate::access::{Scope, Target, Verb};
-use crate::command::{ClaimCommand, ClaimOrder};
-use crate::{Job, MachinePool, Object, Reference, Revision, Run};
+use crate::command::{ClaimCommand, ClaimOrder, RebuildOrder};
+use crate::{Job, MachinePool, Object, Pooled, Reference, Revision, Run};
 
 impl Check<'_> {
     pub(super) fn claim(&self, command: &ClaimCommand) -> Result<(), Denied> {
@@ -22,6 +22,7 @@ impl Check<'_> {
                 .iter()
                 .try_for_each(|machine| self.manages_pool_of(*machine)),
             ClaimCommand::Claim(order) => self.claim_order(order),
+            ClaimCommand::Rebuild(order) => self.rebuild(order),
             ClaimCommand::Release {
                 machines,
                 holder,
@@ -62,7 +63,7 @@ impl Check<'_> {
     pub(super) fn pool_in(&self, old: Option<&Object>, new: &Object) -> Result<(), Denied> {
         match (old, new) {
             (Some(Object::MachinePool(old)), Object::MachinePool(new))
-                if old.workflow() != new.workflow() =>
+                if old.workflow() != new.workflow() || old.claim_workflow != new.claim_workflow =>
             {
                 let mut machines = self.state.pooled_in(&new.name);
                 machines.try_for_each(|it| self.gives_away(it.machine))
@@ -109,6 +110,49 @@ impl Check<'_> {
             self.names(&bootenv)?;
         }
         self.hooks_in(order.params.values().collect())
+    }
+
+    /// The user of a claim rebuilds it, and so does whoever could transfer it.
+    fn rebuild(&self, order: &RebuildOrder) -> Result<(), Denied> {
+        let claim = self.state.claim(&order.holder, &order.pool);
+        if claim.is_some_and(|claim| claim.user.0 == self.rights.user()) {
+            self.rights.require(
+                Verb::Claim,
+                &Target::named(Scope::POOLS, order.pool.as_str()),
+            )?;
+        } else {
+            self.manages(&order.pool)?;
+            let mut held = self
+                .state
+                .held_by(&order.holder)
+                .filter(|pooled| pooled.pool == order.pool);
+            held.try_for_each(|pooled| self.gives_away(pooled.machine))?;
+        }
+        if let Some(bootenv) = Reference::to_bootenv(&order.bootenv, true) {
+            self.names(&bootenv)?;
+        }
+        self.hooks_in(order.params.values().collect())
+    }
+
+    /// Explains to a holder why a release is no longer theirs to request.
+    fn still_releases(&self, pooled: &Pooled) -> Result<(), Denied> {
+        let is_own = pooled
+            .user
+            .as_ref()
+            .is_some_and(|user| user.0 == self.rights.user());
+        match self.state.why_operator_releases(pooled) {
+            Some(why) if is_own && !self.rights.may_release(self.state, pooled) => {
+                let why = self.state.why_holder_waits(pooled).unwrap_or_else(|| {
+                    format!("only an operator can release this machine, because {why}")
+                });
+                Err(Denied::because(
+                    Verb::Write,
+                    &Target::named(Scope::POOLS, pooled.pool.as_str()),
+                    why,
+                ))
+            }
+            _ => Ok(()),
+        }
     }
 
     /// The user of a claim extends it within the limit of its pool. Whoever manages the pool has no limit.
@@ -162,20 +206,22 @@ impl Check<'_> {
         if !self.rights.may(Verb::Write, &any) {
             self.rights.require(Verb::Claim, &any)?;
         }
+        let meant = self.state.meant_by_release(machines, holder, claim);
+        meant
+            .iter()
+            .try_for_each(|pooled| self.still_releases(pooled))?;
         if holder.is_none() {
             // Who has released a machine no longer sees it, and may still try again.
             let may = |machine: Uuid| {
                 let pooled = self.state.pooled(machine);
-                pooled.is_some_and(|it| self.rights.may_release(it))
+                pooled.is_some_and(|it| self.rights.may_release(self.state, it))
             };
             let mut others = machines.iter().filter(|machine| !may(**machine));
             return others.try_for_each(|machine| self.manages_pool_of(*machine));
         }
-        let meant = self
-            .state
-            .meant_by_release(machines, holder, claim)
-            .into_iter();
-        let mut others = meant.filter(|it| it.is_held() && !self.rights.may_release(it));
+        let mut others = meant
+            .into_iter()
+            .filter(|it| it.is_held() && !self.rights.may_release(self.state, it));
         others.try_for_each(|it| self.manages(&it.pool))
     }
 }

@@ -202,6 +202,9 @@ impl State {
                 self.follow_bmc(context, old, new);
                 if let Some(new) = new {
                     self.recognise_unerased(context, new);
+                    if old.is_none() {
+                        self.recognise_deleted(new.uuid);
+                    }
                 }
             }
             (_, Some(Object::User(old))) => return self.follow_user(context, old),

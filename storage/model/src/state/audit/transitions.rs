@@ -35,7 +35,7 @@ impl State {
         before: &RowsBefore<'_>,
         of_command: Option<&Act>,
     ) -> Vec<Act> {
-        let deleted = self.deleted_machines();
+        let deleted = self.just_deleted_machines();
         let mut latest: BTreeMap<RowKey, Option<&Subject>> = BTreeMap::new();
         let mut acts = Vec::new();
         for change in &self.changes {
@@ -89,7 +89,7 @@ impl State {
     }
 
     /// The machines that the present proposal has deleted.
-    fn deleted_machines(&self) -> BTreeMap<Uuid, &Machine> {
+    fn just_deleted_machines(&self) -> BTreeMap<Uuid, &Machine> {
         let deleted = self
             .changes
             .iter()

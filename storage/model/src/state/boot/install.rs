@@ -11,13 +11,13 @@ use uuid::Uuid;
 
 use crate::command::{Effect, Rejection, TokenUse};
 use crate::event::{Action, Subject};
-use crate::rules::{check_attempts, invalid, not_found};
+use crate::rules::{check_attempts, check_reason, invalid, not_found};
 use crate::state::row::{Row, RowKey};
 use crate::state::table::{Context, State};
 use crate::{
-    Alert, AlertKind, Attempt, Bootenv, Content, Ended, Feature, Install, InstallPhase, LOCAL,
-    Lock, Machine, MachineClaim, NodeId, Object, ObjectKind, Served, Status, Step, Timestamp,
-    Verdict,
+    Alert, AlertKind, Attempt, Bootenv, Content, DiskContents, Ended, Feature, Install,
+    InstallPhase, LOCAL, Lock, Machine, MachineClaim, NodeId, Object, ObjectKind, Served, Status,
+    Step, Timestamp, Verdict,
 };
 
 /// How long after its last script an attempt can continue, if no node reported that it sent the kernel. After this time
@@ -29,9 +29,6 @@ const REFETCH_SECS: u64 = 10 * 60;
 
 /// How far the clock of a node may be behind that of the leader.
 pub(in crate::state) const SKEW_SECS: u64 = 2;
-
-/// The longest reason of a lock, in bytes.
-const REASON_MAX: usize = 255;
 
 impl State {
     /// The present or last install of a machine.
@@ -156,25 +153,7 @@ impl State {
                 machine.name
             )));
         }
-        let known = self
-            .bootenv(bootenv)
-            .ok_or_else(|| not_found(ObjectKind::Bootenv, bootenv))?;
-        if !known.installs && known.system.is_some() {
-            let advice = format!(
-                "`{bootenv}` installs nothing; run `muster machines boot {} --bootenv {bootenv}`",
-                machine.name
-            );
-            return Err(invalid("bootenv", &advice));
-        }
-        if !known.installs {
-            return Err(invalid(
-                "bootenv",
-                &format!(
-                    "`{bootenv}` does not install machines; set `installs: true` in it, \
-                     or set it as the bootenv of the machine instead of ordering an install"
-                ),
-            ));
-        }
+        self.check_installs(bootenv, &machine.name)?;
         let attempts = attempts.unwrap_or_else(|| self.settings().install_attempts);
         check_attempts("attempts", attempts)?;
         let install = Install {
@@ -191,9 +170,30 @@ impl State {
             served: None,
             ended: None,
         };
+        self.note_reuse(uuid);
         self.set_bootenv(context, uuid, bootenv);
         self.write_install(context, Action::Created, install.clone());
         Ok(Effect::Install(Box::new(install)))
+    }
+
+    /// Refuses a bootenv that cannot install the machine with this name.
+    pub(in crate::state) fn check_installs(
+        &self,
+        bootenv: &str,
+        machine: &str,
+    ) -> Result<(), Rejection> {
+        let advice = match self.bootenv(bootenv) {
+            None => return Err(not_found(ObjectKind::Bootenv, bootenv)),
+            Some(known) if known.installs => return Ok(()),
+            Some(known) if known.system.is_some() => format!(
+                "`{bootenv}` installs nothing; run `muster machines boot {machine} --bootenv {bootenv}`"
+            ),
+            Some(_) => format!(
+                "`{bootenv}` does not install machines; set `installs: true` in it, \
+                 or set it as the bootenv of the machine instead of ordering an install"
+            ),
+        };
+        Err(invalid("bootenv", &advice))
     }
 
     pub(in crate::state) fn open_attempt(
@@ -271,6 +271,7 @@ impl State {
         };
         if let Some(mut install) = self.install(machine).filter(open).cloned() {
             install.started = true;
+            self.note_install(&install, DiskContents::PartlyWritten);
             self.put_install(install);
         }
     }
@@ -293,6 +294,11 @@ impl State {
         let token = match self.install(machine).cloned() {
             Some(install) if install.admits(verdict.attempt) => {
                 let why = format!("{reason} in attempt {}", install.attempt);
+                let contents = match verdict.status {
+                    Status::Done | Status::Unconfirmed => DiskContents::Os,
+                    Status::Failed => DiskContents::PartlyWritten,
+                };
+                self.note_install(&install, contents);
                 self.end_install(context, install, phase, &why, node);
                 TokenUse::Used
             }
@@ -338,12 +344,7 @@ impl State {
         reason: &str,
     ) -> Result<Effect, Rejection> {
         let machine = self.named_machine(uuid)?;
-        if reason.len() > REASON_MAX || reason.chars().any(char::is_control) {
-            return Err(invalid(
-                "reason",
-                &format!("can have at most {REASON_MAX} bytes, on one line"),
-            ));
-        }
+        check_reason(reason)?;
         if self.active_install(uuid).is_some() {
             return Err(Rejection::Conflict(format!(
                 "machine `{0}` is being installed; wait until the install has ended, or \

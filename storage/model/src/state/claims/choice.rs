@@ -3,13 +3,17 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use serde_json::Value;
 use uuid::Uuid;
 
 use crate::command::{ClaimOrder, Rejection};
 use crate::rules::{check_name, invalid, not_found};
 use crate::state::PAUSED;
 use crate::state::table::State;
-use crate::{Actor, ClaimCreation, Feature, Machine, MachineClaim, ObjectKind, PoolPhase, Pooled};
+use crate::{
+    Actor, ClaimCreation, Feature, HealthLevel, Machine, MachineClaim, MachinePool, ObjectKind,
+    PoolPhase, Pooled, Sealed, Timestamp,
+};
 
 impl State {
     /// The machines that a claim of this user would get now, beside those that it has.
@@ -36,21 +40,26 @@ impl State {
         }
         self.check_claim_params(order)?;
         self.check_claim_limit(order, by, missing)?;
-        let set_aside_since = |machine: &Machine| {
-            let pooled = self.pooled(machine.uuid)?;
-            pooled.is_set_aside().then_some(pooled.since)
-        };
-        let (mut sound, mut set_aside): (Vec<&Machine>, Vec<&Machine>) = self
+        let (mut sound, mut doubtful): (Vec<&Machine>, Vec<&Machine>) = self
             .fitting_machines(order, missing)?
             .into_iter()
-            .partition(|machine| set_aside_since(machine).is_none());
-        set_aside.sort_by_key(|machine| set_aside_since(machine));
+            .partition(|machine| self.doubts_about(machine) == (false, None));
+        doubtful.sort_by_key(|machine| self.doubts_about(machine));
         if let Some(label) = &order.spread {
             sound = spread(label, &held, sound);
         }
-        // These come last instead of never, or failing installs could drain a pool.
-        let chosen = sound.iter().chain(&set_aside).take(missing);
-        Ok(chosen.map(|machine| machine.uuid).collect())
+        // These come last instead of never, or failing installs and wrong sensors could drain a pool.
+        self.first_preparable(order, by, [sound, doubtful].concat(), missing)
+    }
+
+    /// Whether the health of a machine is critical, and since when it is set aside.
+    fn doubts_about(&self, machine: &Machine) -> (bool, Option<Timestamp>) {
+        let is_critical = self.supports(Feature::GuardedClaims)
+            && self.health_level(machine.uuid) == Some(HealthLevel::Critical);
+        let set_aside = self
+            .pooled(machine.uuid)
+            .filter(|pooled| pooled.is_set_aside());
+        (is_critical, set_aside.map(|pooled| pooled.since))
     }
 
     /// Why no claim can get a machine now, in words that follow a number of machines. None if it is free.
@@ -68,11 +77,27 @@ impl State {
             PoolPhase::Free if self.is_being_serviced(machine) => {
                 "getting firmware or BIOS settings"
             }
-            PoolPhase::Free => return None,
+            PoolPhase::Free => return self.why_unwanted(pooled),
         })
     }
 
-    fn has_purpose(&self, machine: Uuid) -> bool {
+    /// Why an operator or the site's inventory keeps a free machine from claims.
+    pub fn why_unwanted(&self, pooled: &Pooled) -> Option<&'static str> {
+        let machine = self.machine_with_uuid(pooled.machine)?;
+        if self.retirement(machine.uuid).is_some() {
+            return Some("retired");
+        }
+        if self.maintenance(machine.uuid).is_some() {
+            return Some("in maintenance");
+        }
+        if self.is_pruned(machine) {
+            return Some("removed from the site files");
+        }
+        let pool = self.get::<MachinePool>(&pooled.pool)?;
+        (!pool.selects(machine)).then_some("outside the pool's selector")
+    }
+
+    pub(super) fn has_purpose(&self, machine: Uuid) -> bool {
         let machine = self.machine_with_uuid(machine);
         machine.is_some_and(|machine| self.purposes_of(machine).next().is_some())
     }
@@ -97,10 +122,18 @@ impl State {
         {
             return Err(not_found(ObjectKind::Bootenv, name));
         }
-        for name in order.params.keys().chain(order.sealed.keys()) {
+        self.check_inputs(&order.params, &order.sealed)
+    }
+
+    pub(super) fn check_inputs(
+        &self,
+        plain: &BTreeMap<String, Value>,
+        sealed: &BTreeMap<String, Sealed>,
+    ) -> Result<(), Rejection> {
+        for name in plain.keys().chain(sealed.keys()) {
             check_name("params", name)?;
         }
-        self.check_sealed_params(&order.params, &order.sealed)
+        self.check_sealed_params(plain, sealed)
     }
 
     /// A holder is one user's, and no order changes its claim. So a claim that comes again installs nothing again.
@@ -114,6 +147,8 @@ impl State {
         let Some(claim) = self.claim(holder, &order.pool) else {
             return Ok(());
         };
+        self.held_by(holder)
+            .try_for_each(|pooled| self.check_confirmed(pooled))?;
         if let Some(creation) = order.creation {
             return check_same_creation(claim, creation);
         }
@@ -143,11 +178,20 @@ impl State {
 
     /// A claim from before the pool's list keeps its machines, but its params must fit for it to get more.
     fn check_claim_params(&self, order: &ClaimOrder) -> Result<(), Rejection> {
-        let pool = self.named_pool(&order.pool)?;
         let (plain, sealed) = match self.claim(&order.holder, &order.pool) {
             Some(claim) => (&claim.params, &claim.sealed),
             None => (&order.params, &order.sealed),
         };
+        self.check_allowed_params(&order.pool, plain, sealed)
+    }
+
+    pub(super) fn check_allowed_params(
+        &self,
+        pool: &str,
+        plain: &BTreeMap<String, Value>,
+        sealed: &BTreeMap<String, Sealed>,
+    ) -> Result<(), Rejection> {
+        let pool = self.named_pool(pool)?;
         let names = plain.keys().chain(sealed.keys()).map(String::as_str);
         let refused = Vec::from_iter(names.filter(|name| !pool.allows_param(name)));
         if refused.is_empty() {

@@ -35,6 +35,9 @@ impl State {
             if self.lock(machine.uuid).is_some() {
                 return Some(format!("machine `{name}` is locked"));
             }
+            if self.maintenance(machine.uuid).is_some() {
+                return Some(format!("machine `{name}` is in maintenance"));
+            }
             let mut uses = self.uses_of(machine);
             uses.retain(|used| !matches!(used, MachineUse::Claim { .. }));
             (!uses.is_empty()).then(|| format!("machine `{name}` is {}", MachineUse::list(&uses)))
@@ -75,7 +78,7 @@ impl State {
             && !self
                 .rows_of_claim(&claim)
                 .iter()
-                .all(|pooled| rights.may_release(pooled))
+                .all(|pooled| rights.holds_or_manages(pooled))
         {
             return Err(Rejection::Conflict(format!(
                 "holder `{holder}` is another user's"

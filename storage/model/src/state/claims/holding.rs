@@ -59,8 +59,14 @@ impl State {
                     .and_then(|pooled| pooled.failed_install.clone()),
                 ..super::free(context, &claim.pool, machine)
             };
-            self.write_pooled(context, held);
-            self.start_claimed(context, machine, claim.bootenv.as_deref(), order.power)?;
+            let (bootenv, known) = (claim.bootenv.as_deref(), self.named_machine(machine)?);
+            if let Some(job) = self.claim_job(order, &claim.user, known) {
+                bootenv.map_or(Ok(()), |bootenv| self.check_installs(bootenv, &known.name))?;
+                self.begin_handover(context, held, &job, order.power)?;
+            } else {
+                self.write_pooled(context, held);
+                self.start_claimed(context, machine, bootenv, order.power)?;
+            }
         }
         let machines = self.machines_of_claim(&order.holder, &order.pool);
         Ok(machines.iter().map(|it| it.uuid).collect())
@@ -109,7 +115,7 @@ impl State {
     }
 
     /// Orders the install and the power that a claim brings.
-    fn start_claimed(
+    pub(super) fn start_claimed(
         &mut self,
         context: Context<'_>,
         machine: Uuid,
@@ -161,6 +167,16 @@ impl State {
         let Some(claim) = self.claim(holder, pool).filter(|it| it.id == id).cloned() else {
             return Ok(());
         };
+        // A rebuild may have come in between. It has encrypted its secrets with the newest key.
+        let newest = sealed.values().map(|secret| secret.key).max();
+        if self.supports(Feature::GuardedClaims)
+            && claim
+                .sealed
+                .values()
+                .all(|secret| Some(secret.key) == newest)
+        {
+            return Ok(());
+        }
         let mut pairs = claim.sealed.values().zip(sealed.values());
         if !claim.sealed.keys().eq(sealed.keys()) || pairs.any(|(old, new)| new.key < old.key) {
             return Err(invalid("sealed", "only the keys of secrets may change"));

@@ -16,8 +16,22 @@ use crate::{
 };
 
 impl State {
-    /// The machines that a release is about, each once. Those that are in no pool are left out.
+    /// The machines that a release is about. One by holder spares those that are no longer the holder's to erase.
     pub fn meant_by_release(
+        &self,
+        machines: &[Uuid],
+        holder: Option<&str>,
+        claim: Option<Revision>,
+    ) -> Vec<&Pooled> {
+        let mut meant = self.named_by_release(machines, holder, claim);
+        meant.retain(|pooled| {
+            holder.is_none() || pooled.is_held() || self.why_operator_releases(pooled).is_none()
+        });
+        meant
+    }
+
+    /// The machines that a release names, each once. Those that are in no pool are left out.
+    pub fn named_by_release(
         &self,
         machines: &[Uuid],
         holder: Option<&str>,
@@ -52,6 +66,11 @@ impl State {
             context.actor,
             self.meant_by_release(machines, holder, claim),
         )?;
+        if holder.is_some() || claim.is_some() {
+            meant
+                .iter()
+                .try_for_each(|pooled| self.check_confirmed(pooled))?;
+        }
         let released = Vec::from_iter(meant.iter().map(|it| it.machine));
         let due = meant
             .into_iter()
@@ -88,11 +107,14 @@ impl State {
         let mut releasable = Vec::new();
         for pooled in meant {
             let machine = self.named_machine(pooled.machine)?;
-            let may = rights.as_ref().is_none_or(|it| it.may_release(pooled));
+            let may = rights
+                .as_ref()
+                .is_none_or(|rights| rights.may_release(self, pooled));
             if may && pooled.phase != PoolPhase::Free {
                 self.check_unlocked(machine)?;
                 releasable.push(pooled.clone());
             } else if pooled.is_held() {
+                self.check_confirmed(pooled)?;
                 return Err(Rejection::Conflict(format!(
                     "machine `{}` is held by another user",
                     machine.name
@@ -128,6 +150,9 @@ impl State {
             revision: context.revision,
             kept: BTreeSet::new(),
             is_restored: false,
+            is_reused: false,
+            handover: None,
+            left_in: None,
             failed_install,
             ..pooled
         };
@@ -152,6 +177,12 @@ impl State {
     fn failed_install_of(&self, pooled: &Pooled) -> Option<String> {
         if !self.supports(Feature::MachineUses) || !pooled.is_held() {
             return pooled.failed_install.clone();
+        }
+        if pooled.handover.is_some() && !pooled.why.is_empty() {
+            return self
+                .get::<MachinePool>(&pooled.pool)?
+                .claim_workflow
+                .clone();
         }
         let install = self.install(pooled.machine);
         match install.filter(|install| install.order >= pooled.revision) {
@@ -218,7 +249,7 @@ impl State {
             power: self.named_machine(pooled.machine)?.bmc.is_some(),
             ..JobOrder::default()
         };
-        let actor = Actor(format!("pool:{}", pooled.pool));
+        let actor = MachinePool::actor(&pooled.pool);
         let ordering = Context {
             actor: &actor,
             ..context
@@ -243,14 +274,14 @@ impl State {
         job.power && restarts && !comes_back
     }
 
-    /// Whether a job is the release of a machine.
-    pub(in crate::state) fn is_release(&self, job: u64) -> bool {
+    /// Whether a job is the release or the claim workflow of a machine.
+    pub(in crate::state) fn is_pool_job(&self, job: u64) -> bool {
         self.runs(job)
             .filter_map(|run| self.pooled(run.machine))
             .any(|pooled| pooled.job == Some(job))
     }
 
-    /// Follows the jobs of releases that the present proposal has moved.
+    /// Follows the jobs of pools that the present proposal has moved.
     pub(in crate::state) fn follow_releases(&mut self, context: Context<'_>) {
         if self.claims.pooled.is_empty() {
             return;
@@ -271,6 +302,9 @@ impl State {
         let Some(run) = self.run_of(job, pooled.machine).cloned() else {
             return;
         };
+        if pooled.is_held() {
+            return self.follow_handover(context, &run, pooled);
+        }
         let (phase, why) = match run.phase {
             RunPhase::Done => return self.end_release(context, &pooled),
             RunPhase::Cancelled => (PoolPhase::Failed, format!("job {job} was cancelled")),
@@ -315,24 +349,28 @@ impl State {
     /// The holder's agent may have lasted until now. Only it can restart a machine that has no controller.
     fn end_release(&mut self, context: Context<'_>, pooled: &Pooled) {
         self.dismiss_before(pooled.machine, pooled.revision);
+        self.note_release(pooled);
         if pooled.is_withdrawn {
             return self.leave_pool(context, pooled.machine);
         }
-        let machine = self.machine_with_uuid(pooled.machine);
-        let by_step = machine.filter(|machine| {
-            self.supports(Feature::MachineUses) && self.has_bootenv_by_job(machine)
-        });
         let freed = Pooled {
             revision: pooled.revision,
             failed_install: pooled.failed_install.clone(),
-            left_in: by_step.map(|machine| machine.bootenv.clone()),
+            left_in: self.bootenv_by_job(pooled.machine),
             ..super::free(context, &pooled.pool, pooled.machine)
         };
         self.write_pooled(context, freed);
     }
+
+    /// The bootenv of a machine, if a step of its pool's job has set it.
+    pub(super) fn bootenv_by_job(&self, machine: Uuid) -> Option<String> {
+        let machine = self.machine_with_uuid(machine)?;
+        (self.supports(Feature::MachineUses) && self.has_bootenv_by_job(machine))
+            .then(|| machine.bootenv.clone())
+    }
 }
 
 /// A refusal has one line for each obstacle.
-fn in_one_line(why: &Rejection) -> String {
+pub(super) fn in_one_line(why: &impl ToString) -> String {
     why.to_string().replace(":\n  ", ": ").replace("\n  ", "; ")
 }

@@ -43,6 +43,12 @@ impl State {
                 claim.holder
             )));
         }
+        if let Some(deleted) = self.deleted_sealed_below(below).next() {
+            return Err(Rejection::Conflict(format!(
+                "the deleted machine `{}` is still encrypted with an older key",
+                deleted.name
+            )));
+        }
         if let Some(job) = self.job_sealed_below(below) {
             return Err(Rejection::Conflict(format!(
                 "job {job} has secrets with an older key; try again when it has ended"

@@ -270,11 +270,18 @@ impl State {
     }
 
     pub(in crate::state) fn has_forgettable(&self, at: Timestamp) -> bool {
-        self.forgettable(at).next().is_some()
+        self.forgettable(at)
+            .chain(self.past_grace(at))
+            .next()
+            .is_some()
     }
 
     pub(in crate::state) fn forget_expired(&mut self, at: Timestamp) {
-        for key in self.forgettable(at).collect::<Vec<_>>() {
+        for key in self
+            .forgettable(at)
+            .chain(self.past_grace(at))
+            .collect::<Vec<_>>()
+        {
             self.put(key, None);
         }
     }

@@ -80,10 +80,8 @@ impl State {
                 found: to,
             });
         }
-        let (had_roles, knew_uses) = (
-            self.supports(Feature::Roles),
-            self.supports(Feature::MachineUses),
-        );
+        let from = self.schema();
+        let is_new = |feature: Feature| feature.is_in(to) && !feature.is_in(from);
         let meta = Meta {
             schema: to,
             ..self.meta.clone()
@@ -93,11 +91,17 @@ impl State {
         if self.supports(Feature::Roles) {
             self.store_built_in_roles(context);
         }
-        if self.supports(Feature::Roles) && !had_roles {
+        if is_new(Feature::Roles) {
             self.introduce_roles(context);
         }
-        if self.supports(Feature::MachineUses) && !knew_uses {
+        if is_new(Feature::MachineUses) {
             self.mark_restored_pools(context);
+        }
+        if is_new(Feature::Lifecycle) {
+            self.derive_disks();
+        }
+        if is_new(Feature::GuardedClaims) {
+            self.derive_reuses();
         }
         self.changed(context, Action::Updated, Subject::Schema(to));
         Ok(Effect::Done)

@@ -68,7 +68,17 @@ impl State {
                 let may_be_second = self.is_cancelled(id) || !machines.is_empty();
                 self.cancel(context, &job, (meant, may_be_second), &said);
             }
-            Steering::Skip if self.is_release(id) => {
+            Steering::Skip
+                if self.is_pool_job(id)
+                    && self
+                        .runs(id)
+                        .any(|run| self.claim_of(run.machine).is_some()) =>
+            {
+                return refuse(format!(
+                    "job {id} is a claim workflow, which needs all of its steps; run `muster jobs retry {id}`"
+                ));
+            }
+            Steering::Skip if self.is_pool_job(id) => {
                 return refuse(format!(
                     "job {id} is a release, which needs all of its steps; run `muster jobs retry {id}`, or give \
                      the pool another `release_workflow` and release the machine again"

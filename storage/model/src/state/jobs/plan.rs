@@ -89,6 +89,7 @@ impl State {
             delegates: Vec::new(),
             is_inline: order.task.is_some(),
             hides_reservations: order.hides_reservations,
+            skipped: order.skipped.clone(),
             schema: self.supports(Feature::MachineUses).then(|| self.schema()),
         };
         let mut plan = Plan {

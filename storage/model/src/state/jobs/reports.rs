@@ -11,8 +11,8 @@ use crate::state::budgets::{Budget, row_cost};
 use crate::state::row::{Row, RowKey};
 use crate::state::table::{Context, State};
 use crate::{
-    Feature, Job, NextAction, Object, Output, ParamsMut, Profile, Revision, Run, RunPhase,
-    StepOutcome, StepResult,
+    DiskContents, Feature, Job, NextAction, Object, Output, ParamsMut, Profile, Revision, Run,
+    RunPhase, StepOutcome, StepResult,
 };
 
 impl StepResult {
@@ -68,6 +68,9 @@ impl State {
         if self.is_declined(report) {
             self.pass_on(context, &job, run, report);
             return self.settle_job(context, &job);
+        }
+        if report.sequel == Some(NextAction::Next) {
+            self.note_script(&job, &run, DiskContents::Erased);
         }
         let accepted = self.accept(context, &job, &run, report);
         match &accepted {

@@ -52,7 +52,7 @@ impl State {
         Ok(effect)
     }
 
-    fn put_applied(&mut self, applied: Applied) {
+    pub(super) fn put_applied(&mut self, applied: Applied) {
         let key = RowKey::Applied(applied.kind, applied.set.row_key(&applied.key));
         self.put(key, Some(Row::Applied(Arc::new(applied))));
     }

@@ -111,6 +111,9 @@ impl State {
     /// bootenv, or the holder's keys and hooks would get into the OS that runs the scripts of that job.
     fn claim_with_params(&self, machine: &Machine) -> Option<&MachineClaim> {
         let claim = self.claim_of(machine.uuid)?;
+        if self.pooled(machine.uuid)?.handover.is_some() {
+            return None;
+        }
         // The first job has chosen the bootenv. A second one is a command that inspects the machine.
         let job = self
             .open_runs_of(machine.uuid)

@@ -64,10 +64,13 @@ impl State {
             .collect()
     }
 
-    /// The reasons to keep a machine that schema 6 knows.
+    /// The reasons to keep a machine, apart from its uses.
     fn why_busy(&self, machine: &Machine) -> Option<String> {
         if self.lock(machine.uuid).is_some() {
             return Some("it is locked".to_owned());
+        }
+        if self.maintenance(machine.uuid).is_some() {
+            return Some("it is in maintenance".to_owned());
         }
         if let Some(pooled) = self.pooled(machine.uuid).filter(|it| !it.is_withdrawn) {
             return Some(format!("it is in pool `{}`", pooled.pool));
@@ -103,6 +106,21 @@ impl State {
             return Err(Rejection::Stale { current });
         }
         self.delete_object(context, kind, key)
+    }
+
+    /// Whether a prune would have deleted this machine, had it not been in use.
+    pub fn is_pruned(&self, machine: &Machine) -> bool {
+        let sets = || self.sets_of(ObjectKind::Machine, &machine.name);
+        sets().next().is_some() && sets().all(|applied| applied.is_pruned)
+    }
+
+    pub(in crate::state) fn keep_pruned(&mut self, name: &str, set: &SetName) {
+        if let Some(known) = self.applied(ObjectKind::Machine, name, set) {
+            self.put_applied(Applied {
+                is_pruned: true,
+                ..Applied::clone(known)
+            });
+        }
     }
 
     pub(in crate::state) fn leave_set(&mut self, kind: ObjectKind, key: &str, set: &SetName) {

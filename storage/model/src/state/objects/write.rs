@@ -228,6 +228,7 @@ impl State {
             self.check_not_held(machine)?;
             self.check_no_flash(machine.uuid)?;
             self.check_in_no_job(machine)?;
+            self.keep_deleted(context, machine);
             self.remove_from_pool(context, machine);
             self.forget_boots(machine.uuid);
             self.forget_agents(machine.uuid);

@@ -39,7 +39,7 @@ impl State {
     }
 
     /// Whether a machine is getting firmware or BIOS settings, so that no claim should get it.
-    pub(in crate::state) fn is_being_serviced(&self, machine: Uuid) -> bool {
+    pub fn is_being_serviced(&self, machine: Uuid) -> bool {
         let open = self.power(machine).and_then(Power::open_order);
         self.may_flash(machine)
             || open.is_some_and(|order| {

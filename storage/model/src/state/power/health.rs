@@ -26,9 +26,20 @@ impl State {
         }
     }
 
+    /// The health of a machine, if its BMC has reported one.
+    pub fn health_level(&self, machine: Uuid) -> Option<HealthLevel> {
+        self.power.health.get(&machine)?.level()
+    }
+
     /// All machines of which health or firmware is stored.
     pub fn all_hardware_health(&self) -> impl Iterator<Item = &HardwareHealth> {
         self.power.health.values().map(Arc::as_ref)
+    }
+
+    /// Those of them that are not in maintenance. Only their faults need somebody's attention.
+    pub fn health_in_service(&self) -> impl Iterator<Item = &HardwareHealth> {
+        self.all_hardware_health()
+            .filter(|health| self.maintenance(health.machine).is_none())
     }
 
     /// By model and by `bios` or `bmc`: how many machines run each version. An unknown model is empty.
@@ -86,20 +97,44 @@ impl State {
         if after == before {
             return;
         }
-        if let Some(report) = &after.report
-            && report.level > before.level().unwrap_or(HealthLevel::Ok)
+        self.alert_if_worse(
+            context,
+            node,
+            &after,
+            before.level().unwrap_or(HealthLevel::Ok),
+        );
+        self.put(RowKey::Health(machine), Some(Row::Health(Arc::new(after))));
+    }
+
+    /// Raises the alert for a fault that a machine still has when its maintenance ends.
+    pub(in crate::state) fn alert_remaining_fault(&mut self, context: Context<'_>, machine: Uuid) {
+        self.alert_if_worse(
+            context,
+            NodeId::default(),
+            &self.hardware_health(machine),
+            HealthLevel::Ok,
+        );
+    }
+
+    fn alert_if_worse(
+        &mut self,
+        context: Context<'_>,
+        node: NodeId,
+        health: &HardwareHealth,
+        before: HealthLevel,
+    ) {
+        let machine = health.machine;
+        if let Some(report) = health.report.clone()
+            && report.level > before
+            && self.maintenance(machine).is_none()
         {
-            let trouble = AlertKind::HardwareFault {
-                machine,
-                report: report.clone(),
-            };
+            let trouble = AlertKind::HardwareFault { machine, report };
             self.changed(
                 context,
                 Action::Created,
                 Subject::Alert(Alert { node, trouble }),
             );
         }
-        self.put(RowKey::Health(machine), Some(Row::Health(Arc::new(after))));
     }
 
     pub(super) fn forget_health(&mut self, machine: Uuid) {

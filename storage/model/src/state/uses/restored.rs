@@ -4,8 +4,12 @@
 use std::fmt;
 
 use crate::command::Refounding;
+use crate::listing::some_of;
 use crate::state::table::{Context, State};
 use crate::{DiscoveryRule, Feature, Install, JobPhase, PoolPhase, Pooled, Revision, Run};
+
+/// How many machines of a claim a message names.
+const NAMED_MAX: usize = 10;
 
 /// Something from before a restore that would erase machines.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -23,6 +27,15 @@ pub enum PendingAction {
         machine: String,
         /// Its holder at the time of the backup.
         holder: String,
+    },
+    /// The claims of a holder, who could install or release their machines.
+    Claim {
+        /// The holder at the time of the backup.
+        holder: String,
+        /// Its user.
+        user: String,
+        /// The names of its machines.
+        machines: Vec<String>,
     },
     /// A job with steps that erase.
     Job {
@@ -141,7 +154,7 @@ impl State {
                 holder: pooled.holder.clone().unwrap_or_default(),
             })
         });
-        let mut pending = Vec::from_iter(installs.chain(releases));
+        let mut pending = Vec::from_iter(installs.chain(releases).chain(self.unconfirmed_claims()));
         if self.is_paused() {
             pending.extend(self.paused_erasing_jobs());
             let rules = self
@@ -152,10 +165,27 @@ impl State {
         pending
     }
 
+    fn unconfirmed_claims(&self) -> impl Iterator<Item = PendingAction> {
+        self.claims().filter_map(|claim| {
+            let waiting = self
+                .held_by(&claim.holder)
+                .filter(|pooled| pooled.pool == claim.pool && self.awaits_confirmation(pooled));
+            let mut machines = Vec::from_iter(
+                waiting.filter_map(|pooled| self.machines_by_uuid.get(&pooled.machine).cloned()),
+            );
+            machines.sort();
+            (!machines.is_empty()).then(|| PendingAction::Claim {
+                holder: claim.holder.clone(),
+                user: claim.user.0.clone(),
+                machines,
+            })
+        })
+    }
+
     fn paused_erasing_jobs(&self) -> impl Iterator<Item = PendingAction> {
         let paused = self
             .all_jobs()
-            .filter(|(job, status)| status.phase == JobPhase::Paused && !self.is_release(job.id));
+            .filter(|(job, status)| status.phase == JobPhase::Paused && !self.is_pool_job(job.id));
         paused.filter_map(|(job, _)| {
             let machines = self
                 .runs(job.id)
@@ -182,6 +212,10 @@ impl PendingAction {
                 "first find out who uses the machine now; release it only if nobody does, and otherwise run \
                  `muster machines withdraw {machine}`"
             ),
+            Self::Claim { holder, user, .. } => format!(
+                "find out who uses them now; if it is still this user, run `muster machines transfer --holder {holder} --to {user}`, \
+                 and otherwise transfer the claim to the present user, or release its machines by name"
+            ),
             Self::Job { id, .. } => format!(
                 "look at its machines in `muster jobs get {id}`; cancel it for those that the old cluster has done, \
                  which still runs their steps of `always`"
@@ -205,6 +239,13 @@ impl fmt::Display for PendingAction {
             Self::Release { machine, holder } => write!(
                 f,
                 "the release of machine `{machine}` by `{holder}` is from before the restore, and the machine may have a new holder"
+            ),
+            Self::Claim {
+                holder, machines, ..
+            } => write!(
+                f,
+                "the claim of `{holder}` is from before the restore, and its machines may have a new holder: {}",
+                some_of(machines, NAMED_MAX)
             ),
             Self::Job { id, name, machines } => {
                 write!(

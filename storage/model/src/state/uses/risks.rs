@@ -13,7 +13,8 @@ use crate::journal::Act;
 use crate::state::Plan;
 use crate::state::table::{Context, State};
 use crate::{
-    Actor, Command, LOCAL, Machine, Object, ObjectKind, PoolPhase, PowerAction, Run, Task, Work,
+    Actor, Command, Feature, LOCAL, Machine, Object, ObjectKind, PoolPhase, PowerAction, Run, Task,
+    Work,
 };
 
 /// What a command does to a machine, the worst first.
@@ -41,7 +42,7 @@ pub enum Harm {
     BootDisk,
     /// It is shut down, or restarted for BIOS settings or firmware.
     Shutdown,
-    /// A job gives it a purpose.
+    /// A job or a write gives it a purpose.
     AddPurpose,
     /// It loses the mark of its purpose.
     RemovePurpose,
@@ -62,7 +63,7 @@ pub struct Risk {
     pub harm: Harm,
     /// The uses that this harms.
     pub uses: Vec<MachineUse>,
-    /// Whether the setting `protect_in_use` refuses it. It never refuses the holder.
+    /// Whether the setting `protect_in_use` refuses it. It refuses the holder only after a restore.
     pub is_protected: bool,
     labels: BTreeMap<String, String>,
 }
@@ -103,6 +104,7 @@ macro_rules! harmless {
             | Command::LockMachine { .. }
             | Command::UnlockMachine { .. }
             | Command::LabelMachine { .. }
+            | Command::Lifecycle(_)
             | Command::Saw { .. }
             | Command::BootStalled { .. }
             | Command::SawArch { .. }
@@ -197,6 +199,7 @@ impl State {
         let pooled = self.pooled(machine.uuid);
         let is_holder =
             pooled.is_some_and(|pooled| pooled.is_held() && pooled.user.as_ref() == Some(by));
+        let is_unconfirmed = pooled.is_some_and(|pooled| self.awaits_confirmation(pooled));
         let release_job = pooled.and_then(|pooled| pooled.job);
         let mut uses = self.uses_of(machine);
         uses.retain(|used| counts(used) && harm.affects(used, is_holder, release_job));
@@ -207,7 +210,7 @@ impl State {
             machine: machine.uuid,
             name: machine.name.clone(),
             harm,
-            is_protected: !is_holder && !uses.iter().all(is_harmless),
+            is_protected: (!is_holder || is_unconfirmed) && !uses.iter().all(is_harmless),
             uses,
             labels: machine.labels.clone(),
         })
@@ -228,8 +231,23 @@ impl State {
         let mac = loses_mac.then(|| self.risk(known, Harm::RemoveMac, by, |_| true));
         boot.into_iter()
             .chain(mac.flatten())
+            .chain(self.risk_of_new_purpose(known, new, by))
             .chain(self.risk(known, Harm::RemovePurpose, by, is_removed))
             .collect()
+    }
+
+    /// An old file may mark a machine with the purpose that it had for a former holder. The mark erases nothing, so the
+    /// write is not refused.
+    fn risk_of_new_purpose(&self, known: &Machine, new: &Machine, by: &Actor) -> Option<Risk> {
+        let is_new = |used: MachineUse| !self.purposes_of(known).any(|present| present == used);
+        if !self.supports(Feature::GuardedClaims) || !self.purposes_of(new).any(is_new) {
+            return None;
+        }
+        let risk = self.risk(known, Harm::AddPurpose, by, |_| true)?;
+        Some(Risk {
+            is_protected: false,
+            ..risk
+        })
     }
 
     /// The risks if a param or content declares only the purposes with the `staying` marks from now on.
@@ -287,6 +305,7 @@ impl State {
                     .filter(|pooled| is_sooner && pooled.pool == *pool);
                 (held.map(|pooled| pooled.machine).collect(), Harm::Expire)
             }
+            ClaimCommand::Rebuild(order) => (order.machines.clone(), Harm::Erase),
             ClaimCommand::Transfer { holder, .. } => {
                 let held = self.held_by(holder).map(|pooled| pooled.machine);
                 (held.collect(), Harm::Transfer)
@@ -386,11 +405,11 @@ impl State {
         let Some((job, _)) = self.job(job) else {
             return Vec::new();
         };
-        let is_release = self.is_release(job.id);
+        let is_pool_job = self.is_pool_job(job.id);
         let erases = |run: &Run| match how {
             Steering::Pause => false,
             Steering::Cancel => self.erases_on_cancel(job, run),
-            _ => is_release || self.may_still_erase(run),
+            _ => is_pool_job || self.may_still_erase(run),
         };
         let named = BTreeSet::from_iter(machines);
         let meant = self.runs(job.id).filter(|run| {
@@ -472,7 +491,7 @@ fn shut_down_by(command: &PowerCommand) -> Option<Uuid> {
 impl Harm {
     /// Whether it harms this use. `release_job` is the job of the machine's release, if it has one.
     fn affects(self, used: &MachineUse, is_holder: bool, release_job: Option<u64>) -> bool {
-        use MachineUse::{Claim, Job, Pool, Purpose, Restored, Unerased};
+        use MachineUse::{Claim, Job, Pool, Purpose, Restored, Reused, Unerased};
         match (self, used) {
             (Self::Erase | Self::Delete | Self::BootOther, _) => true,
             (
@@ -487,6 +506,7 @@ impl Harm {
             | (Self::Offer | Self::BootDisk | Self::AddPurpose, Unerased { .. })
             | (Self::Transfer, Purpose { .. } | Restored(_))
             | (Self::BootDisk, Job { .. })
+            | (Self::Release | Self::ContinueErase, Reused)
             | (Self::Shutdown, Purpose { .. } | Job { .. } | Restored(_))
             | (Self::AddPurpose, Pool(_)) => true,
             _ => false,

@@ -102,6 +102,7 @@ fn names(used: &MachineUse, user: User) -> bool {
         MachineUse::Claim { holder, .. } | MachineUse::Unerased { holder } => holder == user,
         MachineUse::Purpose { .. } => user == CLUSTER,
         MachineUse::Restored(_) => true,
+        MachineUse::Reused => user == super::OPERATOR,
         MachineUse::Pool(_) | MachineUse::Job { .. } => false,
     }
 }

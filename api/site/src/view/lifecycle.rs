@@ -1,0 +1,82 @@
+//! The JSON form of the lifecycle of a machine, and its line in the plan of a destructive request.
+
+use muster_input::secrets::hidden_text;
+use muster_storage::State;
+use muster_storage::model::{DiskContents, Lifecycle, Machine, ServiceNote};
+use muster_types::fields::{DISK, MAINTENANCE, RETIRED, STATUS, STATUS_REASON};
+use muster_types::lifecycle::{self as api, PlannedEffect, PlannedMachine};
+use muster_types::values::to_json;
+use serde_json::{Value, json};
+use uuid::Uuid;
+
+/// What people have set, as events have it.
+pub fn lifecycle(state: &State, lifecycle: &Lifecycle) -> Value {
+    json!({
+        "machine": super::machine_name(state, lifecycle.machine),
+        "uuid": lifecycle.machine,
+        MAINTENANCE: lifecycle.maintenance.as_ref().map(note),
+        RETIRED: lifecycle.retired.as_ref().map(note),
+    })
+}
+
+/// A derived field of a machine. None if it is not about its lifecycle.
+pub fn lifecycle_field(state: &State, machine: &Machine, name: &str) -> Option<Value> {
+    Some(match name {
+        STATUS => state.machine_status(machine).0.word().into(),
+        STATUS_REASON => hidden_text(&state.machine_status(machine).1).into(),
+        MAINTENANCE => to_json(&state.maintenance(machine.uuid).map(note)),
+        RETIRED => to_json(&state.retirement(machine.uuid).map(note)),
+        DISK => {
+            let disk = state.lifecycle(machine.uuid).disk;
+            to_json(&api::DiskState {
+                contents: disk.contents.into(),
+                bootenv: disk.bootenv,
+                since: disk.since.map(Into::into),
+            })
+        }
+        _ => return None,
+    })
+}
+
+fn note(note: &ServiceNote) -> api::ServiceNote {
+    api::ServiceNote {
+        reason: note.reason.clone(),
+        at: note.at.into(),
+        by: note.by.0.clone(),
+    }
+}
+
+/// A machine whose OS disk a request overwrites.
+pub fn overwritten(state: &State, machine: Uuid) -> PlannedMachine {
+    let disk = state.lifecycle(machine).disk;
+    let since = disk.since.unwrap_or_default().to_string();
+    let day = since.split('T').next().unwrap_or_default();
+    let (effect, detail) = match disk.contents {
+        DiskContents::Os => (
+            PlannedEffect::LosesOs,
+            format!("{}, installed on {day}", disk.os().unwrap_or_default()),
+        ),
+        DiskContents::PartlyWritten => {
+            (PlannedEffect::New, "its disk is partly written".to_owned())
+        }
+        DiskContents::Erased => (PlannedEffect::New, "its disk is erased".to_owned()),
+        DiskContents::Unknown => (
+            PlannedEffect::New,
+            "Muster does not know what is on its disk".to_owned(),
+        ),
+    };
+    PlannedMachine {
+        machine: super::machine_name(state, machine),
+        effect,
+        detail,
+    }
+}
+
+/// A machine that a request leaves as it is.
+pub fn spared(state: &State, machine: Uuid, why: &str) -> PlannedMachine {
+    PlannedMachine {
+        machine: super::machine_name(state, machine),
+        effect: PlannedEffect::Skipped,
+        detail: why.to_owned(),
+    }
+}

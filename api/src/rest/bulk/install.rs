@@ -1,0 +1,77 @@
+//! What a bulk install does to one machine.
+
+use muster_site::{dhcp_notes, view};
+use muster_storage::Command;
+use muster_storage::access::Rights;
+use muster_storage::command::PowerCommand;
+use muster_storage::model::{Batch, InstallPhase, Machine, Object, PowerPhase, Record};
+use muster_types::Problem;
+use muster_types::bulk::InstallAll;
+use muster_types::query::Force;
+
+use super::action::{Decision, Plan};
+use crate::App;
+use crate::rest::machines::{boot_iso, redfish};
+use crate::rest::write::{permit, trial};
+
+/// `batch` is that of the netboots, if the order has power.
+pub async fn plan(
+    app: &App,
+    rights: &Rights,
+    record: &Record<Object>,
+    order: &InstallAll,
+    batch: Option<&Batch>,
+    force: Force,
+) -> Result<Decision, Problem> {
+    let Object::Machine(stored) = &record.object else {
+        return Ok(Decision::Unchanged);
+    };
+    let (machine, bootenv, cluster) = (stored.uuid, &order.bootenv, &app.cluster);
+    let allowed = |command| permit::command(app, rights, &command).map(|()| command);
+    let mut commands = vec![allowed(Command::OrderInstall {
+        machine,
+        bootenv: bootenv.clone(),
+        attempts: order.attempts,
+    })?];
+    if batch.is_some() {
+        let netboot = PowerCommand::netboot(machine, order.virtual_media, batch.cloned());
+        redfish::check(app, rights, &netboot)?;
+        commands.push(allowed(netboot.into())?);
+    }
+    if let Some(why) =
+        cluster.read(|state| state.why_install_skips(machine, bootenv, order.reinstall))
+    {
+        if !batch.is_some_and(|batch| awaits_netboot(batch, app, stored)) {
+            return Ok(Decision::Skip(
+                cluster.read(|state| view::spared(state, machine, why)),
+            ));
+        }
+        commands.retain(|command| !matches!(command, Command::OrderInstall { .. }));
+    }
+    let mut plan = Plan::new(record, commands);
+    if order.virtual_media {
+        boot_iso::check(app, machine).await?;
+    } else {
+        plan.warnings = dhcp_notes::before_install(cluster, rights, machine, bootenv);
+    }
+    plan.report = trial::before_install(app, rights, machine, bootenv, force).await?;
+    plan.overwritten = Some(cluster.read(|state| view::overwritten(state, machine)));
+    Ok(plan.into())
+}
+
+/// Whether its install was ordered before, and nothing boots it yet.
+fn awaits_netboot(batch: &Batch, app: &App, machine: &Machine) -> bool {
+    app.cluster.read(|state| {
+        let power = state.power_or_blank(machine.uuid);
+        let is_armed = state
+            .install(machine.uuid)
+            .is_some_and(|it| it.phase == InstallPhase::Armed && !it.is_suspended());
+        let is_under_way = power.order.as_ref().is_some_and(|it| {
+            it.ended.is_none()
+                || it.phase == PowerPhase::Done
+                    && it.install.map(|(order, _)| order)
+                        == state.install(machine.uuid).map(|it| it.order)
+        });
+        is_armed && !is_under_way && !power.had(batch)
+    })
+}

@@ -1,0 +1,208 @@
+//! The keys, the user data and the params of a claim: their checks, their encryption, and the trial of their install.
+
+use std::collections::BTreeMap;
+
+use muster_input::params::ssh_keys;
+use muster_input::{missing_secret, no_value};
+use muster_raft::Purpose;
+use muster_site::cluster_error::OrProblem as _;
+use muster_site::dhcp_notes;
+use muster_site::param_schemas::Declared;
+use muster_site::prepare::misspelt_params;
+use muster_site::user_data::UserData;
+use muster_storage::access::Rights;
+use muster_storage::model::{HIDDEN, MachineClaim, Sealed};
+use muster_types::query::Force;
+use muster_types::values::json_len;
+use muster_types::{Code, Problem};
+use serde_json::Value;
+use uuid::Uuid;
+
+use crate::App;
+use crate::rest::write::trial::{self, ClaimParams};
+
+/// The most bytes in the params of a claim, with its keys and its user data. Clouds allow 16 to 256 KiB of user data.
+const PARAMS_MAX: usize = 256 << 10;
+
+/// For how many machines the install is tried first. Each trial renders all files of the bootenv.
+const TRIED_MAX: usize = 20;
+
+pub type Values = BTreeMap<String, Value>;
+
+/// The inputs of a request as params that fit their schemas, and the warnings about them.
+pub fn read(
+    app: &App,
+    rights: &Rights,
+    params: &Values,
+    ssh_keys: &[String],
+    user_data: Option<&str>,
+) -> Result<(Values, Vec<String>), Problem> {
+    let mut values = given_values(params, ssh_keys, user_data)?;
+    let mut warnings = unpack_user_data(&mut values)?;
+    let values = typed_values(app, values)?;
+    warnings.extend(
+        app.cluster
+            .read(|state| misspelt_params(rights, state, values.keys())),
+    );
+    Ok((values, warnings))
+}
+
+/// The params, the keys and the user data as params.
+fn given_values(
+    params: &Values,
+    keys: &[String],
+    user_data: Option<&str>,
+) -> Result<Values, Problem> {
+    let mut values = params.clone();
+    let keys = (!keys.is_empty()).then(|| Value::from(keys));
+    let user_data = user_data.map(Value::from);
+    for (field, name, value) in [
+        ("ssh_keys", MachineClaim::SSH_KEYS, keys),
+        ("user_data", MachineClaim::USER_DATA, user_data),
+    ] {
+        if let Some(value) = value
+            && values.insert(name.to_owned(), value).is_some()
+        {
+            return Err(Problem::invalid(
+                field,
+                format!("is also given as the param `{name}`; give it only once"),
+            ));
+        }
+    }
+    check_size(&values)?;
+    if let Some(keys) = values.get_mut(MachineClaim::SSH_KEYS) {
+        let cleaned = ssh_keys::of_value(keys)
+            .map_err(|wrong| Problem::invalid("ssh_keys", wrong.to_string()))?;
+        match keys {
+            Value::String(text) => *text = cleaned.join("\n"),
+            Value::Array(_) => *keys = cleaned.into(),
+            _ => {}
+        }
+    }
+    Ok(values)
+}
+
+pub fn check_size(values: &Values) -> Result<(), Problem> {
+    if json_len(values) > PARAMS_MAX {
+        let why = format!(
+            "can have at most {PARAMS_MAX} bytes with the keys and the user data; upload large files as artifacts"
+        );
+        return Err(Problem::invalid("params", why));
+    }
+    Ok(())
+}
+
+/// Replaces the user data with what the machine will get, and returns the warnings about it.
+fn unpack_user_data(values: &mut Values) -> Result<Vec<String>, Problem> {
+    let text = match values.get_mut(MachineClaim::USER_DATA) {
+        Some(Value::String(text)) => text,
+        Some(_) => return Err(Problem::invalid("user_data", "must be a text")),
+        None => return Ok(Vec::new()),
+    };
+    let data = UserData::read(text, PARAMS_MAX)
+        .map_err(|error| Problem::invalid("user_data", error.to_string()))?;
+    *text = data.text;
+    check_size(values)?;
+    let warnings = data.warnings.iter();
+    Ok(warnings
+        .map(|warning| format!("user data: {warning}"))
+        .collect())
+}
+
+/// The params, with values that fit their schemas.
+fn typed_values(app: &App, values: Values) -> Result<Values, Problem> {
+    let schemas = app.cluster.read(Declared::of).schemas();
+    let typed = values.into_iter().map(|(name, value)| {
+        if value == HIDDEN {
+            return Err(missing_secret(&format!("params.{name}"), no_value()));
+        }
+        match schemas.typed(&name, value) {
+            Ok(value) => Ok((name, value)),
+            Err((field, why)) => Err(Problem::invalid(&field, why)),
+        }
+    });
+    typed.collect()
+}
+
+/// The plain params and the encrypted ones. These are the secure ones, the user data, and those in `also`.
+pub fn sealed(
+    app: &App,
+    holder: &str,
+    values: &Values,
+    also: &[&String],
+) -> Result<(Values, BTreeMap<String, Sealed>), Problem> {
+    let (secrets, plain): (Values, Values) = app.cluster.read(|state| {
+        let is_secret = |name: &String| {
+            name == MachineClaim::USER_DATA || state.is_secure(name) || also.contains(&name)
+        };
+        values
+            .clone()
+            .into_iter()
+            .partition(|(name, _)| is_secret(name))
+    });
+    let mut sealed = BTreeMap::new();
+    for (name, value) in secrets {
+        let keyring = app.cluster.keyring().or_problem()?;
+        let secret = keyring.seal(
+            Purpose::Params,
+            value.to_string().as_bytes(),
+            &MachineClaim::place(holder, &name),
+        );
+        sealed.insert(name, secret.or_problem()?);
+    }
+    Ok((plain, sealed))
+}
+
+/// The secrets of a claim, decrypted.
+pub fn opened(app: &App, claim: &MachineClaim) -> Result<Values, Problem> {
+    let keyring = app.cluster.keyring().or_problem()?;
+    let mut values = Values::new();
+    for (name, sealed) in &claim.sealed {
+        let json = keyring
+            .open_sealed(
+                Purpose::Params,
+                sealed,
+                &MachineClaim::place(&claim.holder, name),
+            )
+            .or_problem()?;
+        let unreadable = |_| {
+            Problem::new(
+                Code::Conflict,
+                format!("the claim's `{name}` cannot be read; give it again"),
+            )
+        };
+        values.insert(
+            name.clone(),
+            serde_json::from_slice(&json).map_err(unreadable)?,
+        );
+    }
+    Ok(values)
+}
+
+/// Tries the install of the first machines with these values, instead of those of their claims. Returns its warnings.
+pub async fn try_install(
+    app: &App,
+    rights: &Rights,
+    machines: &[Uuid],
+    bootenv: &str,
+    values: &Values,
+    force: Force,
+) -> Result<Vec<String>, Problem> {
+    let mut warnings = Vec::new();
+    for &machine in machines.iter().take(TRIED_MAX) {
+        let report = trial::before_install_with(
+            app,
+            rights,
+            machine,
+            bootenv,
+            values,
+            ClaimParams::Ignored,
+            force,
+        )
+        .await?;
+        warnings.extend(report.iter().flat_map(trial::Report::warnings));
+        let of_dhcp = dhcp_notes::before_install(&app.cluster, rights, machine, bootenv);
+        warnings.extend(of_dhcp.iter().map(ToString::to_string));
+    }
+    Ok(warnings)
+}

@@ -1,0 +1,174 @@
+//! Gives a claim new inputs, and installs its machines again. All checks of a new claim come first.
+
+use axum::Json;
+use axum::extract::State;
+use muster_site::{view, visible};
+use muster_storage::Command;
+use muster_storage::access::Rights;
+use muster_storage::command::{ClaimCommand, RebuildOrder};
+use muster_storage::model::MachineClaim;
+use muster_types::claims::{Claim, Rebuild};
+use muster_types::lifecycle::{IN_MAINTENANCE, PlannedMachine};
+use muster_types::{Code, Problem};
+use uuid::Uuid;
+
+use super::inputs::{self, Values};
+use crate::rest::request::body::Document;
+use crate::rest::request::extract::Forced;
+use crate::rest::write::{AuthenticatedCaller, permit, rejected, write};
+use crate::{App, Shared};
+
+pub(super) async fn rebuild(
+    State(app): State<Shared>,
+    AuthenticatedCaller(caller): AuthenticatedCaller,
+    Forced(force): Forced,
+    body: Document<Rebuild>,
+) -> Result<Json<Claim>, Problem> {
+    let (asked, rights): (Rebuild, _) = (body.read()?, caller.rights());
+    let claim = app
+        .cluster
+        .read(|state| meant_claim(rights, state, &asked))?;
+    let (machines, plan) = targets(&app, rights, &claim, &asked.machines)?;
+    let bootenv = asked.bootenv.clone().or(claim.bootenv.clone());
+    let mut order = RebuildOrder {
+        holder: claim.holder.clone(),
+        pool: claim.pool.clone(),
+        id: claim.id,
+        machines,
+        bootenv: bootenv
+            .ok_or_else(|| Problem::invalid("bootenv", "is needed, because the claim has none"))?,
+        power: asked.power,
+        ..RebuildOrder::default()
+    };
+    permit::command(&app, rights, &command(&order))?;
+    let (values, mut warnings) = new_values(&app, rights, &claim, &asked)?;
+    (order.params, order.sealed) = inputs::sealed(
+        &app,
+        &claim.holder,
+        &values,
+        &Vec::from_iter(claim.sealed.keys()),
+    )?;
+    if !caller.repeats(&app) {
+        app.cluster.read(|state| {
+            state
+                .rebuilt(&order)
+                .map_err(|rejection| rejected::problem(rights, state, rejection))
+        })?;
+        warnings.extend(
+            inputs::try_install(
+                &app,
+                rights,
+                &order.machines,
+                &order.bootenv,
+                &values,
+                force,
+            )
+            .await?,
+        );
+    }
+    write(&app, caller.clone(), None, command(&order)).await?;
+    let shown = super::order::held(&app, &caller, &claim.holder, &claim.pool)?;
+    Ok(Json(Claim {
+        warnings,
+        plan,
+        ..shown
+    }))
+}
+
+fn command(order: &RebuildOrder) -> Command {
+    ClaimCommand::Rebuild(order.clone()).into()
+}
+
+fn meant_claim(
+    rights: &Rights,
+    state: &muster_storage::State,
+    asked: &Rebuild,
+) -> Result<MachineClaim, Problem> {
+    let holder = &asked.holder;
+    let mut claims = state
+        .held_by(holder)
+        .filter(|pooled| visible::pooled(rights, state, pooled))
+        .filter_map(|pooled| state.claim_of(pooled.machine))
+        .filter(|claim| asked.pool.as_ref().is_none_or(|pool| *pool == claim.pool))
+        .filter(|claim| asked.claim.is_none_or(|id| id == claim.id.0));
+    let Some(first) = claims.next() else {
+        return Err(Problem::new(
+            Code::NotFound,
+            format!("`{holder}` has no such claim; see `muster machines claims`"),
+        ));
+    };
+    match claims.find(|other| other.pool != first.pool) {
+        Some(other) => Err(Problem::invalid(
+            "pool",
+            format!(
+                "is needed, because `{holder}` has claims on `{}` and `{}`",
+                first.pool, other.pool
+            ),
+        )),
+        None => Ok(first.clone()),
+    }
+}
+
+/// The machines to install, and the plan.
+fn targets(
+    app: &App,
+    rights: &Rights,
+    claim: &MachineClaim,
+    keys: &[String],
+) -> Result<(Vec<Uuid>, Vec<PlannedMachine>), Problem> {
+    let (machines, spared): (Vec<Uuid>, Vec<Uuid>) = match keys {
+        [] => app.cluster.read(|state| {
+            let held = state
+                .held_by(&claim.holder)
+                .filter(|pooled| pooled.pool == claim.pool);
+            held.map(|pooled| pooled.machine)
+                .partition(|machine| state.maintenance(*machine).is_none())
+        }),
+        _ => (super::named(app, rights, keys)?, Vec::new()),
+    };
+    if machines.is_empty() {
+        let detail = format!(
+            "all machines of `{}` are in maintenance; wait for its end, or name the machines",
+            claim.holder
+        );
+        return Err(Problem::new(Code::Conflict, detail));
+    }
+    let mut plan: Vec<_> = app.cluster.read(|state| {
+        let overwritten = machines
+            .iter()
+            .map(|machine| view::overwritten(state, *machine));
+        overwritten
+            .chain(
+                spared
+                    .iter()
+                    .map(|machine| view::spared(state, *machine, IN_MAINTENANCE)),
+            )
+            .collect()
+    });
+    plan.sort_by(|left, right| left.machine.cmp(&right.machine));
+    Ok((machines, plan))
+}
+
+/// All inputs that the claim will have, and the warnings about the new ones.
+fn new_values(
+    app: &App,
+    rights: &Rights,
+    claim: &MachineClaim,
+    asked: &Rebuild,
+) -> Result<(Values, Vec<String>), Problem> {
+    let (given, warnings) = inputs::read(
+        app,
+        rights,
+        &asked.params,
+        &asked.ssh_keys,
+        asked.user_data.as_deref(),
+    )?;
+    let mut values = Values::new();
+    if !asked.replace {
+        values.extend(claim.params.clone());
+        values.extend(inputs::opened(app, claim)?);
+    }
+    values.extend(given);
+    inputs::check_size(&values)?;
+    Ok((values, warnings))
+}

@@ -1,0 +1,158 @@
+//! The secrets of deleted machines: lists them, purges them, and puts them back into a machine.
+
+use std::collections::BTreeSet;
+
+use axum::Json;
+use axum::extract::State;
+use muster_site::prepare::{open_secret, open_value};
+use muster_storage::Command;
+use muster_storage::access::{Rights, Target, Verb};
+use muster_storage::command::LifecycleCommand;
+use muster_storage::model::{DeletedMachine, HIDDEN, Machine, Object};
+use muster_types::lifecycle::{self as api, DeletedSecrets, SecretPurge};
+use muster_types::values::Page;
+use muster_types::{Code, Problem};
+
+use crate::access::Access;
+use crate::rest::handlers::Handlers;
+use crate::rest::request::body::Document;
+use crate::rest::write::{AuthenticatedCaller, write};
+use crate::{App, Shared};
+
+pub fn bind(handlers: &mut Handlers) {
+    handlers.on(&api::LIST_DELETED_SECRETS, list);
+    handlers.on(&api::PURGE_DELETED_SECRETS, purge);
+}
+
+async fn list(
+    State(app): State<Shared>,
+    access: Access,
+) -> Result<Json<Page<DeletedSecrets>>, Problem> {
+    Ok(Json(app.cluster.read(|state| {
+        page(state, &readable(&access.rights, state))
+    })))
+}
+
+async fn purge(
+    State(app): State<Shared>,
+    AuthenticatedCaller(caller): AuthenticatedCaller,
+    body: Document<SecretPurge>,
+) -> Result<Json<Page<DeletedSecrets>>, Problem> {
+    let named = BTreeSet::from_iter(body.read()?.machines);
+    Problem::if_too_many("machines", named.len(), Command::MANY_MAX)?;
+    let keys =
+        |deleted: &DeletedMachine| [deleted.name.clone(), deleted.lifecycle.machine.to_string()];
+    let mut meant = app.cluster.read(|state| readable(caller.rights(), state));
+    meant.retain(|deleted| keys(deleted).iter().any(|key| named.contains(key)));
+    let found = BTreeSet::from_iter(meant.iter().flat_map(keys));
+    if let Some(missing) = named.difference(&found).next()
+        && !caller.repeats(&app)
+    {
+        return Err(Problem::new(Code::NotFound, none_kept(missing)));
+    }
+    let commands = meant.iter().map(|deleted| {
+        LifecycleCommand::PurgeSecrets {
+            machine: deleted.lifecycle.machine,
+            revision: deleted.revision,
+        }
+        .into()
+    });
+    write(&app, caller, None, Command::Many(commands.collect())).await?;
+    Ok(Json(app.cluster.read(|state| page(state, &meant))))
+}
+
+fn none_kept(key: &str) -> String {
+    format!("no secrets of a deleted machine `{key}` are kept; see `muster machines deleted`")
+}
+
+/// The deleted machines with secrets that may be read, the last deletion first.
+fn readable(rights: &Rights, state: &muster_storage::State) -> Vec<DeletedMachine> {
+    let with_secrets = state
+        .deleted_machines()
+        .filter(|deleted| deleted.secrets().next().is_some());
+    let mut found = Vec::from_iter(
+        with_secrets
+            .filter(|deleted| rights.may_by_rule(Verb::Read, &Target::machine(&deleted.machine())))
+            .cloned(),
+    );
+    found.sort_by(|left, right| (right.revision, &left.name).cmp(&(left.revision, &right.name)));
+    found
+}
+
+fn page(state: &muster_storage::State, machines: &[DeletedMachine]) -> Page<DeletedSecrets> {
+    let shown = machines.iter().map(|deleted| {
+        let password = deleted.bmc.iter().map(|_| "bmc.password".to_owned());
+        DeletedSecrets {
+            machine: deleted.name.clone(),
+            uuid: deleted.lifecycle.machine.to_string(),
+            secrets: password
+                .chain(deleted.sealed.keys().map(|name| format!("params.{name}")))
+                .collect(),
+            deleted_at: deleted.at.into(),
+            kept_until: state.end_of_grace(deleted.at).into(),
+        }
+    });
+    Page::whole(shown.collect(), state.revision())
+}
+
+/// The deletions of the same hardware whose secrets are kept, the last first.
+pub(super) fn of_hardware(app: &App, rights: &Rights, machine: &Machine) -> Vec<DeletedMachine> {
+    let mut found = app.cluster.read(|state| readable(rights, state));
+    found.retain(|deleted| {
+        deleted.lifecycle.machine == machine.uuid
+            || deleted.macs.iter().any(|mac| machine.macs.contains(mac))
+    });
+    found
+}
+
+/// A machine that has only the kept secrets of this one, decrypted. Of several deletions, the last one with a secret counts.
+pub(super) fn opened(app: &App, rights: &Rights, machine: &Machine) -> Result<Machine, Problem> {
+    let deletions = of_hardware(app, rights, machine);
+    if deletions.is_empty() {
+        return Err(Problem::new(Code::Conflict, none_kept(&machine.name)));
+    }
+    let mut secrets = Machine::default();
+    for deleted in deletions.into_iter().rev() {
+        rights.require(Verb::Secrets, &Target::machine(&deleted.machine()))?;
+        let object = Object::Machine(deleted.machine());
+        // Otherwise the value would be stored unencrypted.
+        for name in deleted
+            .sealed
+            .keys()
+            .filter(|name| app.cluster.read(|state| state.is_secure(name)))
+        {
+            secrets
+                .params
+                .insert(name.clone(), open_value(&app.cluster, &object, name)?);
+        }
+        if let Some(mut bmc) = deleted.bmc {
+            (bmc.password, bmc.password_sealed) = (Some(open_secret(&app.cluster, &object)?), None);
+            secrets.bmc = Some(bmc);
+        }
+    }
+    Ok(secrets)
+}
+
+/// Gives a machine that was created anew its former secrets. Its own may be their only copy too, so they stay unless
+/// `replaces` is set. Returns a warning for each that stays.
+pub(super) fn merge(machine: &mut Machine, secrets: Machine, replaces: bool) -> Vec<String> {
+    let mut staying = Vec::new();
+    for (name, value) in secrets.params {
+        if !replaces && machine.params.get(&name).is_some_and(|own| own == HIDDEN) {
+            staying.push(format!("params.{name}"));
+        } else {
+            machine.params.insert(name, value);
+        }
+    }
+    match secrets.bmc {
+        Some(_) if !replaces && machine.bmc.is_some() => staying.push("bmc".to_owned()),
+        Some(bmc) => machine.bmc = Some(bmc),
+        None => {}
+    }
+    let warning = |field| {
+        format!(
+            "the machine keeps its present `{field}`; to replace that with the one from before its deletion, add --force"
+        )
+    };
+    staying.into_iter().map(warning).collect()
+}

@@ -1,0 +1,167 @@
+//! The lifecycle of machines: what is on their disks, maintenance, retirement, and the secrets of deleted ones.
+
+use muster_model::access::{Scope, Verb};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+
+use crate::bulk::{Bulk, BulkResult};
+use crate::endpoint::Needs::{OfKind, Right};
+use crate::endpoint::{Dry, Endpoint, get, post};
+use crate::fields::{MAINTENANCE, RETIRED, STATUS};
+use crate::machines::UUID;
+use crate::values::{Page, Time};
+
+/// Why a request for many machines skips one.
+pub const IN_MAINTENANCE: &str = "it is in maintenance";
+
+/// Whether a condition asks for `maintenance` or `retired`, as a field or as a status. Only then does a
+/// bulk action reach the machines that are out of service. A label with such a value does not count.
+pub fn asks_about_service(condition: &str) -> bool {
+    let spaced = condition
+        .replace(['(', ')', ',', '"', '\''], " ")
+        .replace('=', " = ");
+    let words = Vec::from_iter(spaced.split_whitespace());
+    let is_service = |word: &&str| {
+        [MAINTENANCE, RETIRED].contains(&word.split(['.', '!']).next().unwrap_or_default())
+    };
+    let mut comparisons = words.split(|word| ["and", "or"].contains(&word.to_lowercase().as_str()));
+    comparisons.any(|comparison| match comparison {
+        [STATUS, "=" | "in", values @ ..] => values.iter().any(is_service),
+        [field, ..] => is_service(field),
+        [] => false,
+    })
+}
+
+endpoints! {
+    /// Start or end the maintenance of the machines that a selector chooses, at most 256 in one call.
+    pub const BULK_MAINTAIN_MACHINES: Endpoint<BulkResult, Bulk<MaintainAll>> =
+        post("/bulk/machines/maintenance", OfKind(Verb::Write)).dry(Dry::OwnAnswer);
+    /// Retire the machines that a selector chooses, at most 256 in one call.
+    pub const BULK_RETIRE_MACHINES: Endpoint<BulkResult, Bulk<RetireAll>> =
+        post("/bulk/machines/retire", OfKind(Verb::Write)).dry(Dry::OwnAnswer);
+    /// The deleted machines whose secrets are still kept. The answer has only the names of the secrets.
+    pub const LIST_DELETED_SECRETS: Endpoint<Page<DeletedSecrets>> = get("/deleted-secrets", Right(Verb::Read, Scope::MACHINES));
+    /// Delete the kept secrets of deleted machines for good. The answer lists them.
+    pub const PURGE_DELETED_SECRETS: Endpoint<Page<DeletedSecrets>, SecretPurge> =
+        post("/deleted-secrets/purge", Right(Verb::Delete, Scope::MACHINES)).dry(Dry::OwnAnswer).refuses(&[404]);
+}
+
+/// A request to start or end maintenance.
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+#[schemars(example = json!({"end": true}))]
+#[serde(deny_unknown_fields)]
+pub struct MaintainAll {
+    /// Why it starts, on one line. The holder of a machine can read it.
+    #[serde(default)]
+    pub reason: String,
+    /// End it.
+    #[serde(default)]
+    pub end: bool,
+}
+
+/// A request to retire machines. They finish their claims, and get no new ones.
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+#[schemars(example = json!({"undo": true}))]
+#[serde(deny_unknown_fields)]
+pub struct RetireAll {
+    /// Why, on one line. The holder of a machine can read it.
+    #[serde(default)]
+    pub reason: String,
+    /// Put them back into service.
+    #[serde(default)]
+    pub undo: bool,
+}
+
+/// Deleted machines whose secrets are no longer needed.
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+#[schemars(example = json!({"machines": ["m9"]}))]
+#[serde(deny_unknown_fields)]
+pub struct SecretPurge {
+    /// The names or UUIDs that they had.
+    pub machines: Vec<String>,
+}
+
+words! {
+    /// What a disk has.
+    pub enum DiskContents from muster_model::DiskContents {
+        Unknown = "unknown", Erased = "erased", PartlyWritten = "partly_written", Os = "os",
+    }
+}
+
+words! {
+    /// What a destructive request does to a machine. `new` has no OS that Muster knows of.
+    pub enum PlannedEffect { New = "new", LosesOs = "loses_os", Skipped = "skipped" }
+}
+
+answers! {
+    /// What is on the OS disk of a machine.
+    pub struct DiskState {
+        /// What it has.
+        pub contents: DiskContents,
+        /// The bootenv whose installer has written it.
+        pub bootenv: Option<String> = "debian",
+        /// Since when.
+        pub since: Option<Time>,
+    }
+
+    /// Who has taken a machine out of service.
+    pub struct ServiceNote {
+        /// Why. Can be empty.
+        pub reason: String = "DIMM A3 has failed",
+        /// When.
+        pub at: Time,
+        /// The user.
+        pub by: String = "admin",
+    }
+
+    /// One machine in the plan of a destructive request.
+    pub struct PlannedMachine {
+        /// Its name.
+        pub machine: String = "m1",
+        /// What the request does to it.
+        pub effect: PlannedEffect,
+        /// What is on its disk, or why it is skipped.
+        pub detail: String = "debian, installed on 2026-10-01",
+    }
+
+    /// The secrets that are kept of a deleted machine.
+    pub struct DeletedSecrets {
+        /// The name that it had.
+        pub machine: String = "m9",
+        /// The UUID that it had.
+        pub uuid: String = UUID,
+        /// The fields that had them.
+        pub secrets: Vec<String> = ["bmc.password", "params.install-passphrase"],
+        /// When it was deleted.
+        pub deleted_at: Time,
+        /// When the secrets are purged.
+        pub kept_until: Time,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::asks_about_service;
+
+    #[test]
+    fn only_a_condition_that_asks_for_them_reaches_machines_in_maintenance() {
+        for asks in [
+            "status=maintenance",
+            "(labels.rack=r1) and (status in (failed, \"maintenance\"))",
+            "maintenance.by=ana",
+            "retired",
+        ] {
+            assert!(asks_about_service(asks), "{asks}");
+        }
+        for other in [
+            "status!=installed",
+            "status!=retired",
+            "not retired",
+            "labels.status=maintenance",
+            "name~maintenance*",
+        ] {
+            assert!(!asks_about_service(other), "{other}");
+        }
+    }
+}

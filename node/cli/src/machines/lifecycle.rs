@@ -1,0 +1,146 @@
+//! `muster machines maintenance`, `retire`, `deleted` and `purge-secrets`.
+
+use clap::{Args, Subcommand};
+use muster_client::Call;
+use muster_types::lifecycle::{
+    BULK_MAINTAIN_MACHINES, BULK_RETIRE_MACHINES, LIST_DELETED_SECRETS, MaintainAll,
+    PURGE_DELETED_SECRETS, RetireAll, SecretPurge,
+};
+
+use crate::requests::items;
+use crate::resource::Mode;
+use crate::resource::bulk::Many;
+use crate::{Context, Error, confirm};
+
+/// What `maintenance` does.
+#[derive(Debug, Subcommand)]
+pub enum MaintenanceVerb {
+    /// Take machines out of service. They keep their claims and their disks.
+    Start(ServiceOptions),
+    /// Put machines back into service.
+    End(ServiceOptions),
+}
+
+/// The machines of `maintenance` and `retire`.
+#[derive(Debug, Args)]
+pub struct ServiceOptions {
+    /// Names, UUIDs, MACs or IP addresses of the machines.
+    #[arg(
+        value_name = "MACHINE",
+        required_unless_present = "selector",
+        conflicts_with = "selector"
+    )]
+    machine: Vec<String>,
+    /// Why they are taken out of service. Their holders can read it.
+    #[arg(long, value_name = "TEXT")]
+    reason: Option<String>,
+    #[command(flatten)]
+    many: Many,
+}
+
+/// What `retire` takes.
+#[derive(Debug, Args)]
+pub struct RetireOptions {
+    #[command(flatten)]
+    service: ServiceOptions,
+    /// Put the machines back into service.
+    #[arg(long)]
+    undo: bool,
+}
+
+/// What `purge-secrets` takes.
+#[derive(Debug, Args)]
+pub struct PurgeOptions {
+    /// The names or UUIDs that the deleted machines had.
+    #[arg(value_name = "NAME", required = true)]
+    deleted: Vec<String>,
+    /// Do not ask first.
+    #[arg(short, long)]
+    yes: bool,
+    #[command(flatten)]
+    mode: Mode,
+}
+
+pub async fn maintenance(context: &Context, verb: MaintenanceVerb) -> Result<(), Error> {
+    let (
+        ServiceOptions {
+            machine,
+            reason,
+            many,
+        },
+        verb,
+        end,
+    ) = match verb {
+        MaintenanceVerb::Start(options) => (options, "start the maintenance of", false),
+        MaintenanceVerb::End(options) => (options, "end the maintenance of", true),
+    };
+    let change = MaintainAll {
+        reason: reason.unwrap_or_default(),
+        end,
+    };
+    many.run_on_machines(
+        context,
+        verb,
+        &machine,
+        Call::to(&BULK_MAINTAIN_MACHINES, &[]),
+        change,
+    )
+    .await
+}
+
+pub async fn retire(
+    context: &Context,
+    RetireOptions { service, undo }: RetireOptions,
+) -> Result<(), Error> {
+    let ServiceOptions {
+        machine,
+        reason,
+        many,
+    } = service;
+    let verb = if undo {
+        "undo the retirement of"
+    } else {
+        "retire"
+    };
+    let change = RetireAll {
+        reason: reason.unwrap_or_default(),
+        undo,
+    };
+    many.run_on_machines(
+        context,
+        verb,
+        &machine,
+        Call::to(&BULK_RETIRE_MACHINES, &[]),
+        change,
+    )
+    .await
+}
+
+pub async fn deleted(context: &Context) -> Result<(), Error> {
+    let page = context
+        .client
+        .json(Call::to(&LIST_DELETED_SECRETS, &[]).newer())
+        .await?;
+    context.printer.list(
+        items(page),
+        &["machine", "uuid", "secrets", "deleted_at", "kept_until"],
+    )
+}
+
+pub async fn purge_secrets(
+    context: &Context,
+    PurgeOptions { deleted, yes, mode }: PurgeOptions,
+) -> Result<(), Error> {
+    if !yes && !mode.dry_run {
+        eprintln!(
+            "muster: this will delete the kept secrets of {} for good; they may be the only keys of a BMC or a disk",
+            confirm::some_of(&deleted)
+        );
+        confirm::require("Continue?")?;
+    }
+    let call = Call::to(&PURGE_DELETED_SECRETS, &[]).body(&SecretPurge { machines: deleted });
+    let page = context.client.json(mode.of(call.newer())).await?;
+    context.printer.list(items(page), &["machine", "secrets"])?;
+    mode.remind();
+    Ok(())
+}

@@ -1,0 +1,120 @@
+//! `muster machines rebuild`.
+
+use clap::Args;
+use muster_client::Call;
+use muster_types::claims::{Claim, ClaimedMachine, REBUILD_CLAIM, Rebuild};
+use muster_types::lifecycle::PlannedEffect;
+
+use super::claim::{self, ClaimInputs};
+use crate::duration::Timeout;
+use crate::requests::{forced, read, warn};
+use crate::resource::{Mode, plan};
+use crate::{Context, Error, confirm};
+
+const GOES_ON: &str = "the cluster goes on with the installs; see `muster machines list`";
+
+/// What `rebuild` takes.
+#[derive(Debug, Args)]
+#[command(arg = Timeout::flag())]
+pub struct RebuildOptions {
+    /// Install only these machines of the claim [default: all that are not in maintenance].
+    #[arg(value_name = "MACHINE")]
+    machine: Vec<String>,
+    /// The holder of the claim.
+    #[arg(long, value_name = "NAME")]
+    holder: String,
+    /// Its pool, if the holder has claims on several.
+    #[arg(long, value_name = "POOL")]
+    pool: Option<String>,
+    #[command(flatten)]
+    inputs: ClaimInputs,
+    /// Remove the claim's keys, user data and params that this command does not give again.
+    #[arg(long)]
+    replace: bool,
+    /// Boot the machines from the network now, through their BMCs.
+    #[arg(long)]
+    power: bool,
+    /// Wait until the machines are installed.
+    #[arg(long)]
+    wait: bool,
+    /// Request the installs even if the machines cannot boot the bootenv as they are now.
+    #[arg(long)]
+    force: bool,
+    /// Do not ask on a terminal.
+    #[arg(short, long)]
+    yes: bool,
+    #[command(flatten)]
+    mode: Mode,
+    #[command(flatten)]
+    timeout: Timeout,
+}
+
+pub async fn run(context: &Context, options: RebuildOptions) -> Result<(), Error> {
+    let (mode, inputs) = (options.mode, options.inputs.read(context).await?);
+    let mut rebuild = Rebuild {
+        holder: options.holder,
+        pool: options.pool,
+        claim: None,
+        machines: options.machine,
+        bootenv: inputs.bootenv,
+        ssh_keys: inputs.ssh_keys,
+        user_data: inputs.user_data,
+        params: inputs.params,
+        replace: options.replace,
+        power: options.power,
+    };
+    let call = |rebuild: &Rebuild| {
+        forced(
+            Call::to(&REBUILD_CLAIM, &[]).body(rebuild).newer(),
+            options.force,
+        )
+    };
+    let asks = !options.yes && !mode.dry_run && confirm::can_ask();
+    if asks {
+        let foreseen = context.client.ask(call(&rebuild).dry_run()).await?;
+        tell(&foreseen);
+        confirm::require("This erases the OS disks. Continue?")?;
+        (rebuild.claim, rebuild.machines) = (Some(foreseen.id), installed_by(&foreseen));
+    }
+    let (claim, answer) = context
+        .client
+        .ask_with_json(mode.of(call(&rebuild)))
+        .await?;
+    if !asks {
+        tell(&claim);
+    }
+    if !options.power && !mode.dry_run {
+        eprintln!("muster: the machines are installed when they next boot from the network");
+    }
+    if options.wait && !mode.dry_run {
+        return options.timeout.limit(wait(context, &claim), GOES_ON).await;
+    }
+    claim::print(context, &answer)?;
+    mode.remind();
+    Ok(())
+}
+
+fn tell(claim: &Claim) {
+    warn(&claim.warnings);
+    plan::tell(&claim.plan);
+}
+
+/// The names of the machines that a rebuild installs.
+fn installed_by(claim: &Claim) -> Vec<String> {
+    let installed = claim
+        .plan
+        .iter()
+        .filter(|planned| planned.effect != PlannedEffect::Skipped);
+    installed.map(|planned| planned.machine.clone()).collect()
+}
+
+async fn wait(context: &Context, rebuilt: &Claim) -> Result<(), Error> {
+    let names = installed_by(rebuilt);
+    let is_rebuilt = |machine: &ClaimedMachine| names.contains(&machine.name);
+    let answer =
+        claim::until_ready(context, &rebuilt.holder, &rebuilt.pool, GOES_ON, is_rebuilt).await?;
+    claim::print(context, &answer)?;
+    let mut claim: Claim = read(&answer)?;
+    claim.machines.retain(is_rebuilt);
+    claim::verdict(&claim)
+}

@@ -1,0 +1,37 @@
+//! The permissions for maintenance and retirement. Both do less than a lock, so they are fields of the machine too.
+
+use super::{Check, Denied};
+use crate::ObjectKind;
+use crate::access::{Scope, Target, Verb};
+use crate::command::LifecycleCommand;
+
+impl Check<'_> {
+    pub(super) fn lifecycle(&self, command: &LifecycleCommand) -> Result<(), Denied> {
+        let writes = |machine, field| {
+            self.rights.require(
+                Verb::Write,
+                &Target::machine(self.machine(machine)?).field(field),
+            )
+        };
+        match command {
+            LifecycleCommand::Maintenance { machine, .. } => writes(*machine, "maintenance"),
+            LifecycleCommand::Retirement { machine, .. } => writes(*machine, "retired"),
+            LifecycleCommand::KeepPruned { name, .. } => self
+                .stored(Verb::Write, ObjectKind::Machine, name)
+                .map(drop),
+            LifecycleCommand::PurgeSecrets { machine, revision } => {
+                match self.state.deleted_machine(*machine, *revision) {
+                    Some(deleted) => self
+                        .rights
+                        .require(Verb::Delete, &Target::machine(&deleted.machine())),
+                    None => self
+                        .rights
+                        .require(Verb::Delete, &Target::any(Scope::MACHINES)),
+                }
+            }
+            LifecycleCommand::ResealSecrets(_) => self
+                .rights
+                .require(Verb::Admin, &Target::all(Scope::Cluster)),
+        }
+    }
+}

@@ -1,0 +1,49 @@
+//! The commands about maintenance, retirement and deleted machines. Since schema 8.
+
+use serde::{Deserialize, Serialize};
+use uuid::Uuid;
+
+use super::Command;
+use crate::{DeletedMachine, Revision, SetName};
+
+/// A write about the lifecycle of one machine. Twice is the same as once.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum LifecycleCommand {
+    /// Starts or ends maintenance.
+    Maintenance {
+        /// The machine.
+        machine: Uuid,
+        /// Why it starts, which can be empty. None ends it.
+        reason: Option<String>,
+    },
+    /// Retires a machine, or undoes that.
+    Retirement {
+        /// The machine.
+        machine: Uuid,
+        /// Why it is retired, which can be empty. None undoes it.
+        reason: Option<String>,
+    },
+    /// Notes that a prune would have deleted a machine, had it not been in use. Its next apply in the set clears this.
+    KeepPruned {
+        /// The name of the machine.
+        name: String,
+        /// The set.
+        set: SetName,
+    },
+    /// Deletes the secrets of a deleted machine before its grace period ends.
+    PurgeSecrets {
+        /// The UUID that it had.
+        machine: Uuid,
+        /// The revision of its deletion.
+        revision: Revision,
+    },
+    /// Encrypts the secrets of a deleted machine with a newer key. Nothing changes if they are gone.
+    ResealSecrets(Box<DeletedMachine>),
+}
+
+impl From<LifecycleCommand> for Command {
+    fn from(command: LifecycleCommand) -> Self {
+        Self::Lifecycle(Box::new(command))
+    }
+}

@@ -1,0 +1,125 @@
+//! What the cluster remembers of a machine apart from its requests, also for a while after its deletion. Since schema 8.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+use uuid::Uuid;
+
+use crate::{Actor, Bmc, Mac, Machine, Revision, Sealed, Timestamp};
+
+/// What is on the disk of a machine, and whether it is in service.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Lifecycle {
+    /// The machine. This is the key.
+    pub machine: Uuid,
+    /// What is on its OS disk.
+    pub disk: DiskState,
+    /// Set while it is in maintenance.
+    pub maintenance: Option<ServiceNote>,
+    /// Set if it is retired.
+    pub retired: Option<ServiceNote>,
+}
+
+/// Who has taken a machine out of service.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct ServiceNote {
+    /// Why. Can be empty.
+    pub reason: String,
+    /// When.
+    pub at: Timestamp,
+    /// The user.
+    pub by: Actor,
+}
+
+impl ServiceNote {
+    /// Whether this reason, or none to clear the note, changes it. A repeat without a text keeps the first one.
+    pub fn changes(known: Option<&Self>, reason: Option<&str>) -> bool {
+        match (known, reason) {
+            (Some(known), Some(reason)) => !reason.is_empty() && known.reason != reason,
+            _ => known.is_some() || reason.is_some(),
+        }
+    }
+}
+
+/// What is on the OS disk of a machine. No request changes it, only the start or the report of an installer or an erase.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct DiskState {
+    /// What it has.
+    pub contents: DiskContents,
+    /// The bootenv whose installer has written it.
+    pub bootenv: Option<String>,
+    /// Since when.
+    pub since: Option<Timestamp>,
+}
+
+/// What a disk has.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum DiskContents {
+    /// Anything, also an OS that Muster has not installed.
+    #[default]
+    Unknown,
+    /// Nothing.
+    Erased,
+    /// An installer or an erase has started, and has not succeeded.
+    PartlyWritten,
+    /// An OS.
+    Os,
+}
+
+words!(DiskContents: Unknown = "unknown", Erased = "erased", PartlyWritten = "partly_written", Os = "os");
+
+impl DiskState {
+    /// The bootenv that has installed its OS, if it has one.
+    pub fn os(&self) -> Option<&str> {
+        self.bootenv
+            .as_deref()
+            .filter(|_| self.contents == DiskContents::Os)
+    }
+}
+
+/// What is kept of a deleted machine for a grace period, because the history does not have it.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct DeletedMachine {
+    /// Its last row. With `revision`, the UUID in it is the key.
+    pub lifecycle: Lifecycle,
+    /// The revision of the deletion. A machine that comes back without its secrets can be deleted again.
+    pub revision: Revision,
+    /// When it was deleted.
+    pub at: Timestamp,
+    /// Its name, for which the secrets are encrypted.
+    pub name: String,
+    /// Its MACs, by which it is recognised if it is created anew.
+    pub macs: Vec<Mac>,
+    /// Its labels, for the check of permissions.
+    pub labels: BTreeMap<String, String>,
+    /// Its secure params.
+    pub sealed: BTreeMap<String, Sealed>,
+    /// Its BMC, with the password.
+    pub bmc: Option<Box<Bmc>>,
+}
+
+impl DeletedMachine {
+    /// Its encrypted values.
+    pub fn secrets(&self) -> impl Iterator<Item = &Sealed> {
+        let password = self.bmc.iter().flat_map(|bmc| &bmc.password_sealed);
+        self.sealed.values().chain(password)
+    }
+
+    /// A machine that has only what is kept.
+    pub fn machine(&self) -> Machine {
+        Machine {
+            uuid: self.lifecycle.machine,
+            name: self.name.clone(),
+            macs: self.macs.clone(),
+            labels: self.labels.clone(),
+            sealed: self.sealed.clone(),
+            bmc: self.bmc.clone(),
+            ..Machine::default()
+        }
+    }
+}

@@ -1,0 +1,141 @@
+//! The claim workflow of a pool. Until it has succeeded on a machine, the holder can only read and release that, and the
+//! machine has none of the claim's params.
+
+use uuid::Uuid;
+
+use super::release::in_one_line;
+use crate::command::{ClaimOrder, JobOrder, Rejection};
+use crate::state::table::{Context, State};
+use crate::{Actor, Handover, Machine, MachinePool, Pooled, Run, RunPhase};
+
+/// A claim gives up when the workflow cannot run on so many machines. Each try plans a job.
+const UNFIT_MAX: usize = 100;
+
+impl State {
+    /// The job that a claim of this user orders for a machine, if its pool has a claim workflow.
+    pub fn claim_job(
+        &self,
+        order: &ClaimOrder,
+        user: &Actor,
+        machine: &Machine,
+    ) -> Option<JobOrder> {
+        let params = [
+            ("claim-pool", &order.pool),
+            ("claim-user", &user.0),
+            ("claim-holder", &order.holder),
+        ];
+        Some(JobOrder {
+            name: self
+                .get::<MachinePool>(&order.pool)?
+                .claim_workflow
+                .clone()?,
+            machines: vec![machine.uuid],
+            params: params
+                .map(|(name, value)| (name.to_owned(), value.as_str().into()))
+                .into(),
+            power: machine.bmc.is_some(),
+            ..JobOrder::default()
+        })
+    }
+
+    /// The first `count` of these machines on which the claim workflow can run, so that one of them blocks no pool.
+    pub(super) fn first_preparable(
+        &self,
+        order: &ClaimOrder,
+        user: &Actor,
+        machines: Vec<&Machine>,
+        count: usize,
+    ) -> Result<Vec<Uuid>, Rejection> {
+        let (mut chosen, mut refusals) = (Vec::new(), Vec::new());
+        for machine in machines {
+            if chosen.len() == count || refusals.len() == UNFIT_MAX {
+                break;
+            }
+            let job = self.claim_job(order, user, machine);
+            match job.and_then(|job| {
+                self.plan(&job, &MachinePool::actor(&order.pool), self.time())
+                    .refusal()
+            }) {
+                Some(why) => refusals.push(why),
+                None => chosen.push(machine.uuid),
+            }
+        }
+        match refusals.first().filter(|_| chosen.len() < count) {
+            Some(why) => Err(Rejection::NoMachines(format!(
+                "pool `{}` has too few machines that its claim workflow can run on; tell an operator that {}",
+                order.pool,
+                in_one_line(why)
+            ))),
+            None => Ok(chosen),
+        }
+    }
+
+    /// Orders the claim workflow for a machine that has just been claimed.
+    pub(super) fn begin_handover(
+        &mut self,
+        context: Context<'_>,
+        mut pooled: Pooled,
+        job: &JobOrder,
+        power: bool,
+    ) -> Result<(), Rejection> {
+        let (machine, id) = (pooled.machine, self.next_job());
+        pooled.handover = Some(Handover { power });
+        pooled.job = Some(id);
+        // The job is the site's, and the holder does not see its logs.
+        pooled.first_job = id + 1;
+        self.write_pooled(context, pooled.clone());
+        let actor = &MachinePool::actor(&pooled.pool);
+        self.order_job(Context { actor, ..context }, job)?;
+        // A job whose steps are all skipped has ended already, and never moves.
+        if let Some(run) = self.run_of(id, machine).cloned() {
+            self.follow_handover(context, &run, pooled);
+        }
+        Ok(())
+    }
+
+    pub(super) fn follow_handover(&mut self, context: Context<'_>, run: &Run, pooled: Pooled) {
+        let why = match run.phase {
+            RunPhase::Done => match self.hand_over(context, &pooled) {
+                Ok(()) => return,
+                Err(why) => format!("the claim cannot start it: {}", in_one_line(&why)),
+            },
+            // The holder reads this, so it has nothing that the script has said.
+            phase if phase.is_stuck() || !phase.is_open() => {
+                format!(
+                    "the claim workflow has not succeeded; ask an operator about job {}, or release the machine",
+                    run.job
+                )
+            }
+            _ => String::new(),
+        };
+        self.write_pooled(context, Pooled { why, ..pooled });
+    }
+
+    fn hand_over(&mut self, context: Context<'_>, pooled: &Pooled) -> Result<(), Rejection> {
+        let machine = pooled.machine;
+        let Some((claim, handover)) = self.claim_of(machine).cloned().zip(pooled.handover) else {
+            return Ok(());
+        };
+        let of_holder = Context {
+            actor: &claim.user,
+            ..context
+        };
+        if let Err(why) =
+            self.start_claimed(of_holder, machine, claim.bootenv.as_deref(), handover.power)
+        {
+            // It may have no install, if that is what was refused.
+            let _ = self.cancel_install(context, machine);
+            return Err(why);
+        }
+        let handed_over = Pooled {
+            handover: None,
+            job: None,
+            why: String::new(),
+            first_job: self.next_job(),
+            left_in: self.bootenv_by_job(machine),
+            ..pooled.clone()
+        };
+        self.write_pooled(context, handed_over);
+        Ok(())
+    }
+}

@@ -1,0 +1,83 @@
+//! Installs the machines of a claim again, with new inputs. No release runs, so the other disks keep their data.
+
+use crate::command::{RebuildOrder, Rejection};
+use crate::rules::invalid;
+use crate::state::PAUSED;
+use crate::state::table::{Context, State};
+use crate::{INSTALL_DISK, InstallPhase, MachineClaim};
+
+impl State {
+    pub(super) fn rebuild_claim(
+        &mut self,
+        context: Context<'_>,
+        order: &RebuildOrder,
+    ) -> Result<(), Rejection> {
+        let claim = self.rebuilt(order)?;
+        self.put_claim(claim.clone());
+        let detail = format!("new inputs, with bootenv {}", order.bootenv);
+        self.audit_claim(context, &claim, "rebuilt", &detail);
+        for &machine in &order.machines {
+            // A second rebuild corrects the first, as long as no installer has the old inputs.
+            let is_pending = self
+                .active_install(machine)
+                .is_some_and(|install| install.phase == InstallPhase::Armed);
+            if is_pending && self.open_run(machine).is_none() {
+                self.cancel_install(context, machine)?;
+            }
+            self.start_claimed(context, machine, Some(&order.bootenv), order.power)?;
+        }
+        Ok(())
+    }
+
+    /// The claim as a rebuild would leave it.
+    pub fn rebuilt(&self, order: &RebuildOrder) -> Result<MachineClaim, Rejection> {
+        let RebuildOrder {
+            holder, pool, id, ..
+        } = order;
+        let known = self.claim(holder, pool).filter(|claim| claim.id == *id);
+        let known = known.ok_or_else(|| {
+            Rejection::Conflict(format!(
+                "claim {id} of `{holder}` was released or transferred"
+            ))
+        })?;
+        if self.is_paused() {
+            return Err(Rejection::Conflict(PAUSED.to_owned()));
+        }
+        self.check_inputs(&order.params, &order.sealed)?;
+        self.check_allowed_params(pool, &order.params, &order.sealed)?;
+        if order.params.get(INSTALL_DISK) != known.params.get(INSTALL_DISK) {
+            let problem = format!(
+                "a rebuild cannot change `{INSTALL_DISK}`, because that could erase a data disk"
+            );
+            return Err(invalid("params", &problem));
+        }
+        self.check_rebuildable(order)?;
+        let claim = MachineClaim {
+            bootenv: Some(order.bootenv.clone()),
+            params: order.params.clone(),
+            sealed: order.sealed.clone(),
+            is_unfinished: false,
+            ..known.clone()
+        };
+        self.check_claim_cost(&claim).map(|()| claim)
+    }
+
+    fn check_rebuildable(&self, order: &RebuildOrder) -> Result<(), Rejection> {
+        let RebuildOrder { holder, pool, .. } = order;
+        for &machine in &order.machines {
+            let name = &self.named_machine(machine)?.name;
+            let is_its = self
+                .claim_of(machine)
+                .is_some_and(|claim| (&claim.holder, &claim.pool) == (holder, pool));
+            let obstacle = match self.pooled(machine).filter(|_| is_its) {
+                Some(pooled) => self.why_holder_waits(pooled),
+                None => Some(format!(
+                    "`{holder}` does not hold machine `{name}` from pool `{pool}`"
+                )),
+            };
+            obstacle.map_or(Ok(()), |why| Err(Rejection::Conflict(why)))?;
+            self.check_installs(&order.bootenv, name)?;
+        }
+        Ok(())
+    }
+}

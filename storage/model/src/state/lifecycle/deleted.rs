@@ -1,0 +1,126 @@
+//! A deleted machine may have had the only copy of its BMC password and disk passphrase. These stay for a grace period.
+//!
+//! No secret of a tenant is among them: a held machine cannot be deleted, and a release removes what its claim has added.
+
+use std::sync::Arc;
+
+use uuid::Uuid;
+
+use crate::command::Rejection;
+use crate::journal::Act;
+use crate::rules::invalid;
+use crate::state::row::{Row, RowKey};
+use crate::state::table::{Context, State};
+use crate::{DeletedMachine, Feature, Machine, Object, Revision, Timestamp};
+
+/// The grace period, unless the settings have another.
+const DEFAULT_DAYS: u16 = 30;
+
+impl State {
+    /// The deleted machines in their grace period.
+    pub fn deleted_machines(&self) -> impl Iterator<Item = &DeletedMachine> {
+        self.lifecycles.deleted.values().map(Arc::as_ref)
+    }
+
+    /// One of them.
+    pub fn deleted_machine(&self, machine: Uuid, revision: Revision) -> Option<&DeletedMachine> {
+        self.lifecycles
+            .deleted
+            .get(&(machine, revision))
+            .map(Arc::as_ref)
+    }
+
+    /// Those with secrets that are encrypted with a key older than this one.
+    pub fn deleted_sealed_below(&self, key: u32) -> impl Iterator<Item = &DeletedMachine> {
+        self.deleted_machines()
+            .filter(move |deleted| deleted.secrets().any(|secret| secret.key < key))
+    }
+
+    /// When the grace period of a machine ends that was deleted at this time.
+    pub fn end_of_grace(&self, deleted_at: Timestamp) -> Timestamp {
+        let days = self.settings().deleted_secrets_days.unwrap_or(DEFAULT_DAYS);
+        deleted_at.plus_secs(u64::from(days) * 24 * 3600)
+    }
+
+    /// The rows whose grace period is over.
+    pub(in crate::state) fn past_grace(&self, now: Timestamp) -> impl Iterator<Item = RowKey> {
+        let oldest_first = self.lifecycles.deleted_by_time.iter();
+        oldest_first
+            .take_while(move |(at, _)| self.end_of_grace(*at) <= now)
+            .map(|(_, key)| key.clone())
+    }
+
+    /// Begins the grace period of a machine that is being deleted.
+    pub(in crate::state) fn keep_deleted(&mut self, context: Context<'_>, machine: &Machine) {
+        let has_row = self.lifecycles.present.contains_key(&machine.uuid);
+        let has_secrets = !machine.sealed.is_empty() || machine.bmc.is_some();
+        if !self.supports(Feature::Lifecycle) || !(has_row || has_secrets) {
+            return;
+        }
+        let mut stripped = machine.clone();
+        // The secure params of a purpose are the credentials of the cluster that the machine was in.
+        self.strip_purposes(&mut stripped);
+        let deleted = DeletedMachine {
+            lifecycle: self.lifecycle(machine.uuid),
+            revision: context.revision,
+            at: context.at,
+            name: stripped.name,
+            macs: stripped.macs,
+            labels: machine.labels.clone(),
+            sealed: stripped.sealed,
+            bmc: stripped.bmc,
+        };
+        self.put(RowKey::Lifecycle(machine.uuid), None);
+        if has_secrets {
+            self.end_boot_tokens(context, machine.uuid);
+        }
+        if self.end_of_grace(context.at) > context.at {
+            self.put_deleted(deleted);
+        }
+    }
+
+    /// A machine that comes back with its UUID has the same disk, and is still retired or in maintenance.
+    pub(in crate::state) fn recognise_deleted(&mut self, machine: Uuid) {
+        let deletions = (machine, Revision(0))..=(machine, Revision(u64::MAX));
+        if let Some((_, last)) = self.lifecycles.deleted.range(deletions).next_back() {
+            self.put_lifecycle(last.lifecycle.clone());
+        }
+    }
+
+    pub(super) fn purge_secrets(
+        &mut self,
+        context: Context<'_>,
+        machine: Uuid,
+        revision: Revision,
+    ) {
+        let Some(mut deleted) = self.deleted_machine(machine, revision).cloned() else {
+            return;
+        };
+        let act = Act {
+            labels: deleted.labels.clone(),
+            detail: format!("those kept since its deletion at {}", deleted.at),
+            ..context.act("deleted", "secret", &deleted.name)
+        };
+        self.append_act(context, act);
+        deleted.sealed.clear();
+        deleted.bmc = None;
+        self.put_deleted(deleted);
+    }
+
+    pub(super) fn reseal_deleted(&mut self, new: &DeletedMachine) -> Result<(), Rejection> {
+        let known = self.deleted_machine(new.lifecycle.machine, new.revision);
+        let Some(known) = known.filter(|known| known.secrets().next().is_some()) else {
+            return Ok(());
+        };
+        if !Object::Machine(known.machine()).is_but_resealed(&Object::Machine(new.machine())) {
+            return Err(invalid("sealed", "only the keys of secrets may change"));
+        }
+        self.put_deleted(new.clone());
+        Ok(())
+    }
+
+    fn put_deleted(&mut self, deleted: DeletedMachine) {
+        let key = RowKey::DeletedMachine(deleted.lifecycle.machine, deleted.revision);
+        self.put(key, Some(Row::DeletedMachine(Arc::new(deleted))));
+    }
+}

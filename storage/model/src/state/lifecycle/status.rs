@@ -1,0 +1,223 @@
+//! The one status of a machine. It follows from its requests, its reports and what is on its disk.
+
+use crate::state::table::State;
+use crate::{
+    DiskContents, DiskState, Install, InstallPhase, LOCAL, Machine, PoolPhase, Pooled, ServiceNote,
+};
+
+/// The most characters of an installer's report in a reason.
+const REPORT_CHARS_MAX: usize = 300;
+
+/// The name of the rescue OS, and how the names of its variants begin.
+const RESCUE: &str = "rescue";
+
+/// Where a machine stands.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum MachineStatus {
+    /// Muster does not know what is on its disk.
+    Unknown,
+    /// An install is requested, and the machine has not booted it yet.
+    Pending,
+    /// It has booted an installer.
+    Installing,
+    /// Its disk has an OS.
+    Installed,
+    /// Its install, erase, release or claim workflow has not succeeded.
+    Failed,
+    /// It boots the rescue OS.
+    Rescue,
+    /// It boots something else from the network.
+    Netboot,
+    /// The claim workflow of its pool runs.
+    Preparing,
+    /// The release workflow of its pool runs.
+    Releasing,
+    /// A job erases its disks.
+    Erasing,
+    /// Its disks are erased.
+    Erased,
+    /// It is in maintenance.
+    Maintenance,
+    /// It is retired, and its last claim is over.
+    Retired,
+}
+
+type Explained = (MachineStatus, String);
+
+impl MachineStatus {
+    /// Every status.
+    pub const ALL: [Self; 13] = [
+        Self::Unknown,
+        Self::Pending,
+        Self::Installing,
+        Self::Installed,
+        Self::Failed,
+        Self::Rescue,
+        Self::Netboot,
+        Self::Preparing,
+        Self::Releasing,
+        Self::Erasing,
+        Self::Erased,
+        Self::Maintenance,
+        Self::Retired,
+    ];
+
+    /// Its word in the API and in metrics.
+    pub fn word(self) -> &'static str {
+        match self {
+            Self::Unknown => "unknown",
+            Self::Pending => "pending",
+            Self::Installing => "installing",
+            Self::Installed => "installed",
+            Self::Failed => "failed",
+            Self::Rescue => "rescue",
+            Self::Netboot => "netboot",
+            Self::Preparing => "preparing",
+            Self::Releasing => "releasing",
+            Self::Erasing => "erasing",
+            Self::Erased => "erased",
+            Self::Maintenance => "maintenance",
+            Self::Retired => "retired",
+        }
+    }
+}
+
+impl State {
+    /// The status of a machine, and the reason for people.
+    pub fn machine_status(&self, machine: &Machine) -> (MachineStatus, String) {
+        let (uuid, lifecycle) = (machine.uuid, self.lifecycle(machine.uuid));
+        if let Some(note) = &lifecycle.maintenance {
+            return (MachineStatus::Maintenance, reason_of(note));
+        }
+        let retired = lifecycle.retired.filter(|_| self.claim_of(uuid).is_none());
+        self.pooled(uuid)
+            .and_then(status_in_pool)
+            .or_else(|| self.active_install(uuid).map(status_of_install))
+            .or_else(|| self.status_of_erase(machine))
+            .or_else(|| retired.map(|note| (MachineStatus::Retired, reason_of(&note))))
+            .or_else(|| self.status_of_bootenv(machine))
+            .unwrap_or_else(|| self.status_of_disk(machine, &lifecycle.disk))
+    }
+
+    fn status_of_erase(&self, machine: &Machine) -> Option<Explained> {
+        let run = self.open_runs_of(machine.uuid).next()?;
+        let (job, _) = self
+            .job(run.job)
+            .filter(|(job, _)| self.erases_os(job, run, run.step))?;
+        if run.phase.is_stuck() {
+            return Some((
+                MachineStatus::Failed,
+                format!("the erase of job {} has not succeeded", job.id),
+            ));
+        }
+        job.running_script(run)
+            .map(|_| (MachineStatus::Erasing, format!("job {}", job.id)))
+    }
+
+    /// The bootenv in which a release has left a machine says nothing about it.
+    fn status_of_bootenv(&self, machine: &Machine) -> Option<Explained> {
+        let name = &machine.bootenv;
+        let left_in = self
+            .pooled(machine.uuid)
+            .and_then(|pooled| pooled.left_in.as_ref());
+        if name == LOCAL || left_in == Some(name) {
+            return None;
+        }
+        let status = if name.starts_with(RESCUE) {
+            MachineStatus::Rescue
+        } else {
+            MachineStatus::Netboot
+        };
+        Some((status, format!("its bootenv is {name}")))
+    }
+
+    fn status_of_disk(&self, machine: &Machine, disk: &DiskState) -> Explained {
+        let install = self.install(machine.uuid);
+        if let Some(why) = install.and_then(|install| self.install_failure(install, disk)) {
+            return (MachineStatus::Failed, why);
+        }
+        let is_unconfirmed =
+            install.is_some_and(|install| install.phase == InstallPhase::Unconfirmed);
+        let writer = disk.bootenv.as_deref().unwrap_or("an erase");
+        match disk.contents {
+            DiskContents::Os if is_unconfirmed => (
+                MachineStatus::Installed,
+                format!("{writer}, whose installer cannot report its result"),
+            ),
+            DiskContents::Os => (MachineStatus::Installed, writer.to_owned()),
+            DiskContents::PartlyWritten => (
+                MachineStatus::Failed,
+                format!("{writer} has started on its disk, and has not finished"),
+            ),
+            DiskContents::Erased => (MachineStatus::Erased, "it has no OS".to_owned()),
+            DiskContents::Unknown => (MachineStatus::Unknown, "no install is on record".to_owned()),
+        }
+    }
+
+    /// Why an install has failed, in the installer's own words if it has sent any. None if the disk was written since.
+    fn install_failure(&self, install: &Install, disk: &DiskState) -> Option<String> {
+        let ended = install.ended.as_ref()?;
+        if install.phase != InstallPhase::Failed || disk.since > Some(ended.at) {
+            return None;
+        }
+        let report = self
+            .reports
+            .get(&install.machine)
+            .filter(|report| report.at == ended.at);
+        let mut lines = report
+            .iter()
+            .flat_map(|report| report.body.lines())
+            .map(str::trim);
+        let text = lines.find(|line| !line.is_empty()).unwrap_or(&ended.why);
+        let printable = text.chars().filter(|sign| !sign.is_control());
+        Some(format!(
+            "{}: {}",
+            install.bootenv,
+            String::from_iter(printable.take(REPORT_CHARS_MAX))
+        ))
+    }
+}
+
+fn reason_of(note: &ServiceNote) -> String {
+    match note.reason.as_str() {
+        "" => format!("set by {}", note.by.0),
+        reason => reason.to_owned(),
+    }
+}
+
+fn status_in_pool(pooled: &Pooled) -> Option<Explained> {
+    let job = || format!("job {}", pooled.job.unwrap_or_default());
+    Some(match pooled.phase {
+        PoolPhase::Held if pooled.handover.is_none() => return None,
+        PoolPhase::Held if pooled.why.is_empty() => (MachineStatus::Preparing, job()),
+        PoolPhase::Held => (MachineStatus::Failed, pooled.why.clone()),
+        PoolPhase::Releasing => (MachineStatus::Releasing, job()),
+        PoolPhase::Failed if !pooled.is_reused => {
+            (MachineStatus::Failed, format!("release: {}", pooled.why))
+        }
+        PoolPhase::Failed | PoolPhase::Free => return None,
+    })
+}
+
+fn status_of_install(install: &Install) -> Explained {
+    let Install {
+        bootenv,
+        attempt,
+        attempts,
+        ..
+    } = install;
+    match install.phase {
+        _ if install.is_suspended() => (
+            MachineStatus::Pending,
+            format!("{bootenv}, suspended by a restore"),
+        ),
+        InstallPhase::Armed => (
+            MachineStatus::Pending,
+            format!("{bootenv}, at its next network boot"),
+        ),
+        _ => (
+            MachineStatus::Installing,
+            format!("{bootenv}, attempt {attempt} of {attempts}"),
+        ),
+    }
+}

@@ -1,0 +1,45 @@
+//! The rows about the lifecycle of machines, and their index.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use uuid::Uuid;
+
+use crate::state::row::{Row, RowKey};
+use crate::{DeletedMachine, Lifecycle, Revision, Timestamp};
+
+#[derive(Clone, Debug, Default)]
+pub(in crate::state) struct LifecycleTables {
+    pub(super) present: BTreeMap<Uuid, Arc<Lifecycle>>,
+    pub(super) deleted: BTreeMap<(Uuid, Revision), Arc<DeletedMachine>>,
+    pub(super) deleted_by_time: BTreeSet<(Timestamp, RowKey)>,
+}
+
+impl LifecycleTables {
+    /// Writes or deletes a row. Returns the old one.
+    pub fn index(&mut self, key: &RowKey, row: Option<Row>) -> Option<Row> {
+        match (key, row) {
+            (RowKey::Lifecycle(machine), Some(Row::Lifecycle(new))) => {
+                self.present.insert(*machine, new).map(Row::Lifecycle)
+            }
+            (RowKey::Lifecycle(machine), _) => self.present.remove(machine).map(Row::Lifecycle),
+            (RowKey::DeletedMachine(machine, revision), row) => {
+                let old = self.deleted.remove(&(*machine, *revision));
+                if let Some(old) = &old {
+                    self.deleted_by_time.remove(&(old.at, key.clone()));
+                }
+                if let Some(Row::DeletedMachine(new)) = row {
+                    self.deleted_by_time.insert((new.at, key.clone()));
+                    self.deleted.insert((*machine, *revision), new);
+                }
+                old.map(Row::DeletedMachine)
+            }
+            _ => None,
+        }
+    }
+
+    pub fn rows(&self) -> impl Iterator<Item = Row> {
+        let present = self.present.values().cloned().map(Row::Lifecycle);
+        present.chain(self.deleted.values().cloned().map(Row::DeletedMachine))
+    }
+}
