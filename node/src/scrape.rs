@@ -152,7 +152,7 @@ const BUDGET_SIZE: Family = (
 );
 
 /// All of them.
-const FAMILIES: [Family; 31] = [
+const FAMILIES: [Family; 32] = [
     HEALTHY,
     HEALTH_STATE,
     SYNC_TIME,
