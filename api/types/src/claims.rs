@@ -101,6 +101,11 @@ pub struct NewClaim {
     /// After how many seconds a new claim expires, which releases its machines. Default: the pool's `claim_ttl_secs`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ttl_secs: Option<u64>,
+    /// Only in a dry run: the UUID of a claimed machine that would be released first. The install is tried on it too, so
+    /// that mistakes show although the pool is full.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(extend("examples" = [UUID]))]
+    pub replaces: Option<uuid::Uuid>,
 }
 
 /// New inputs for a claim. Those that are left out stay as they are.

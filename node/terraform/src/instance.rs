@@ -7,6 +7,7 @@ mod checks;
 mod claims;
 mod plan;
 mod progress;
+mod rebuild;
 mod timeouts;
 
 use std::cell::RefCell;
@@ -31,9 +32,6 @@ pub use plan::attributes;
 use plan::text;
 use progress::Progress;
 use timeouts::Wait;
-
-/// The private data of an instance that was planned. A replacement is planned twice, and has it the second time.
-pub const PLANNED: &[u8] = b"planned";
 
 /// How long a create waits for the claim of its holder to end. A resource that gets another name is created and destroyed
 /// at the same time.
@@ -67,9 +65,17 @@ impl Instances {
             Some(client) => checks::machine_fits(client, &prior.state, config).await?,
             None => false,
         };
-        let plan = plan::planned(&prior.state, config, still_fits)?;
-        if let Some(client) = client.filter(|_| is_replacement(prior) && config.is_known()) {
-            checks::try_out(client, &plan.state).await?;
+        let mut plan = plan::planned(&prior.state, config, still_fits)?;
+        if prior.state.is_null() {
+            if let Some(client) = client.filter(|_| config.get("pool").is_known()) {
+                let replaced = uuid::Uuid::try_parse_ascii(&prior.private).ok();
+                plan.warnings = checks::try_out(client, &plan.state, config, replaced).await?;
+            }
+        } else if plan.replaced_by.is_empty() && plan::is_rebuild(&prior.state, &plan.state) {
+            plan.warnings = rebuild::check(client, &plan.state, config).await?;
+        } else if let Some(client) = client.filter(|_| plan.replaced_by.contains(&"holder")) {
+            plan.warnings
+                .extend(checks::holder_warning(client, config).await);
         }
         Ok(plan)
     }
@@ -90,17 +96,42 @@ impl Instances {
         Ok(())
     }
 
-    /// Claims the machine, extends its claim, or releases it.
+    /// Claims the machine, changes its claim, or releases it.
     pub async fn apply(&self, client: &Client, change: &Change) -> Result<Applied, String> {
         if change.prior.state.is_null() {
             self.create(client, &change.planned).await
         } else if change.planned.is_null() {
             self.destroy(client, &change.prior.state).await
-        } else if change.planned.get("ttl") != change.prior.state.get("ttl") {
-            claims::extend(client, &change.planned).await
         } else {
-            Ok(Applied::to(ResourceState::of(change.planned.clone())))
+            self.update(client, change).await
         }
+    }
+
+    async fn update(&self, client: &Client, change: &Change) -> Result<Applied, String> {
+        let (prior, planned) = (&change.prior.state, &change.planned);
+        let mut applied = match planned.get("ttl") == prior.get("ttl") {
+            true => Applied::to(ResourceState::of(planned.clone())),
+            false => claims::extend(client, planned).await?,
+        };
+        if plan::is_rebuild(prior, planned) {
+            let deadline = Instant::now() + Wait::CREATE.of(&change.config)?;
+            let claim = rebuild::start(client, planned, &change.config).await?;
+            let mut machine = only_machine(&claim)?.clone();
+            if let Err(why) = self
+                .until_ready(client, &claim, &mut machine, deadline)
+                .await
+            {
+                applied.kept.state = applied
+                    .kept
+                    .state
+                    .with(plan::NEEDS_REBUILD, Value::Bool(true));
+                applied.error = Some(format!(
+                    "{why}. The next apply tries again, unless the machine is installed by then"
+                ));
+            }
+            applied.warnings.extend(claim.warnings);
+        }
+        Ok(applied)
     }
 
     async fn create(&self, client: &Client, planned: &Value) -> Result<Applied, String> {
@@ -292,6 +323,11 @@ impl Instances {
     }
 }
 
+/// The private data of a planned instance. A replacement is planned twice, and so learns which machine it releases.
+pub fn private_data(planned: &Value) -> Vec<u8> {
+    planned.get("uuid").text().unwrap_or("planned").into()
+}
+
 /// Whether this is the second plan of an instance that is replaced: that of its successor.
 fn is_replacement(prior: &ResourceState) -> bool {
     prior.state.is_null() && !prior.private.is_empty()
@@ -368,7 +404,7 @@ mod tests {
             .err()
             .unwrap();
         assert!(refusal.contains("web-${count.index}"), "{refusal}");
-        prior.private = PLANNED.to_vec();
+        prior.private = private_data(&config);
         assert!(instances.check_holder_is_unique(&prior, &config).is_ok());
     }
 }

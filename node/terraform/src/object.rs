@@ -8,6 +8,7 @@ use muster_client::{Call, Client};
 use muster_model::ObjectKind;
 use muster_types::fields::BOOTENV_BY_JOB;
 use muster_types::headers::JSON_PATCH;
+use muster_types::machines::{NewName, RENAME_MACHINE};
 use muster_types::objects::{
     CREATE_OBJECT, DELETE_OBJECT, GET_OBJECT, Item, ObjectBody, PATCH_OBJECT, PatchBody, SEARCH,
 };
@@ -20,8 +21,13 @@ use crate::value::Value;
 pub use plan::Objects;
 use plan::{ID, PARAMS, own_params};
 
+/// A machine is found by its UUID, because another machine may have its name by now.
 fn key_of(state: &Value) -> &str {
-    state.get(ID).text().unwrap_or_default()
+    state
+        .get("uuid")
+        .text()
+        .or(state.get(ID).text())
+        .unwrap_or_default()
 }
 
 impl Objects {
@@ -50,12 +56,16 @@ impl Objects {
 
     /// An object that must exist.
     pub async fn import(&self, client: &Client, key: &str) -> Result<ResourceState, String> {
+        let answer = self.existing(client, key).await?;
+        Ok(self.refreshed(&ResourceState::of(Value::Null), answer))
+    }
+
+    async fn existing(&self, client: &Client, key: &str) -> Result<Json, String> {
         let missing = || {
             let (kind, all) = (self.kind, self.kind.plural());
             format!("{kind} `{key}` does not exist; `muster {all} list` shows those that do")
         };
-        let answer = self.get(client, key).await?.ok_or_else(missing)?;
-        Ok(self.refreshed(&ResourceState::of(Value::Null), answer))
+        self.get(client, key).await?.ok_or_else(missing)
     }
 
     /// The data source. Its key stays as it was written.
@@ -128,16 +138,23 @@ impl Objects {
         if planned.is_null() {
             return self.delete(client, &prior.state).await;
         }
-        let fields = self.changed(&prior.state, planned);
+        let mut fields = self.changed(&prior.state, planned);
+        let mut warnings = Vec::new();
+        if self.is_renamed(&prior.state, planned)
+            && let Some(Json::String(name)) = fields.remove("name")
+        {
+            let call = Call::to(&RENAME_MACHINE, &[key_of(&prior.state)])
+                .newer()
+                .body(&NewName { name });
+            warnings = client.ask(call).await.map_err(told)?.warnings;
+        }
         let answer = match prior.state.is_null() {
             true => self.create(client, fields).await?,
+            false if fields.is_empty() => self.existing(client, key_of(&prior.state)).await?,
             false => client.json(self.patch(prior, fields)).await.map_err(told)?,
         };
-        let warnings = answer["warnings"].as_array().into_iter().flatten();
-        let warnings: Vec<String> = warnings
-            .filter_map(Json::as_str)
-            .map(str::to_owned)
-            .collect();
+        let of_write = answer["warnings"].as_array().into_iter().flatten();
+        warnings.extend(of_write.filter_map(Json::as_str).map(str::to_owned));
         Ok(Applied {
             kept: self.written(prior, planned, config, answer),
             warnings,

@@ -201,7 +201,7 @@ impl Provider {
                 planned: Some(plan.state.encode()),
                 requires_replace: plan.replaced_by.into_iter().map(path).collect(),
                 private: match request.type_name == INSTANCE {
-                    true => instance::PLANNED.to_vec(),
+                    true => instance::private_data(&plan.state),
                     false => request.private,
                 },
                 diagnostics: plan.warnings.into_iter().map(Diagnostic::warning).collect(),
@@ -223,14 +223,14 @@ impl Provider {
         };
         let destroys = config.is_null() || !plan.replaced_by.is_empty();
         if let Some(client) = client.filter(|_| destroys && !prior.state.is_null()) {
-            plan.warnings = match request.type_name.as_str() {
+            plan.warnings.extend(match request.type_name.as_str() {
                 INSTANCE => instance::release_warnings(client, &prior.state).await,
                 name => {
                     self.objects(name)?
                         .deletion_warnings(client, &prior.state)
                         .await
                 }
-            };
+            });
         }
         Ok(plan)
     }

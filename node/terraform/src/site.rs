@@ -3,6 +3,7 @@
 use std::time::{Duration, Instant};
 
 use muster_client::{Call, Client, Error};
+use muster_types::Code;
 use serde::Deserialize;
 use serde_json::Value as Json;
 
@@ -84,10 +85,21 @@ impl From<Error> for Failure {
             ),
             // The advice is written for the command line.
             Error::Unreachable { .. } => error.to_string().replace("--endpoint", "`endpoints`"),
+            _ if has_code(&error, Code::Protected.word()) => without_override(&error.to_string()),
             _ => error.to_string(),
         };
         Self { text, may_pass }
     }
+}
+
+/// The last clause of such a refusal advises a parameter that the provider does not have.
+fn without_override(refusal: &str) -> String {
+    let reasons = refusal
+        .rsplit_once("; ")
+        .map_or(refusal, |(reasons, _)| reasons);
+    format!(
+        "{reasons}; end that use first, or make this change with the `muster` command, and then apply again"
+    )
 }
 
 impl From<Failure> for String {

@@ -111,6 +111,14 @@ impl Value {
         }
     }
 
+    /// The object with another value for one attribute.
+    pub fn with(mut self, name: &str, value: Self) -> Self {
+        if let Self::Map(items) = &mut self {
+            items.insert(name.to_owned(), value);
+        }
+        self
+    }
+
     /// Its text, if it is one.
     pub fn text(&self) -> Option<&str> {
         match self {

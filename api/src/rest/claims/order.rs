@@ -1,5 +1,7 @@
 //! Claims machines. The state chooses them, so claims that come at the same time neither collide nor try again.
 
+use std::collections::BTreeSet;
+
 use axum::Json;
 use axum::extract::State;
 use muster_site::prepare::Digests;
@@ -7,7 +9,7 @@ use muster_site::query::{Condition, Item, Order, Scan};
 use muster_site::visible;
 use muster_storage::access::{Rights, Scope};
 use muster_storage::command::{ClaimCommand, ClaimOrder};
-use muster_storage::model::{ClaimCreation, Object, ObjectKind};
+use muster_storage::model::{ClaimCreation, Object, ObjectKind, Pooled};
 use muster_storage::{Command, Feature};
 use muster_types::claims::{self as api, Claim, ClaimsQuery, NewClaim};
 use muster_types::fields::HARDWARE;
@@ -62,6 +64,9 @@ async fn claim(
         order.among = Some(matching(&app, caller.rights(), &new.pool, condition).await?);
     }
     order.creation = new.creation.map(|id| creation(&app, id, &new, &values));
+    if let Some(released) = new.replaces {
+        try_replacement(&app, &caller, &order, released, &values, force).await?;
+    }
     if !caller.repeats(&app) {
         warnings.extend(try_out(&app, &caller, &order, &values, force).await?);
     }
@@ -210,6 +215,74 @@ async fn try_out(
         Some(bootenv) => inputs::try_install(app, rights, &chosen, bootenv, values, force).await,
         None => Ok(Vec::new()),
     }
+}
+
+/// Refuses a claim that would still fail after the release of a machine. A full pool or a limit would hide that.
+async fn try_replacement(
+    app: &App,
+    caller: &Caller,
+    order: &ClaimOrder,
+    released: Uuid,
+    values: &Values,
+    force: Force,
+) -> Result<(), Problem> {
+    if caller.dry_run.is_none() {
+        return Err(Problem::invalid(
+            "replaces",
+            "is only for a dry run; release the machine, and then claim",
+        ));
+    }
+    let rights = caller.rights();
+    let comes_back = app.cluster.read(|state| {
+        check_possible(state, order)?;
+        let pooled = eligible(state, order).find(|pooled| pooled.machine == released);
+        Ok::<_, Problem>(
+            pooled.is_some_and(|pooled| pooled.is_held() && visible::pooled(rights, state, pooled)),
+        )
+    })?;
+    if comes_back && let Some(bootenv) = &order.bootenv {
+        inputs::try_install(app, rights, &[released], bootenv, values, force).await?;
+    }
+    Ok(())
+}
+
+/// Refuses an order that no release can help. The state itself reports a pool or a bootenv that does not exist.
+fn check_possible(state: &muster_storage::State, order: &ClaimOrder) -> Result<(), Problem> {
+    let bootenv = order.bootenv.as_ref().and_then(|name| state.bootenv(name));
+    if let Some(bootenv) = bootenv.filter(|bootenv| !bootenv.installs) {
+        let why = format!(
+            "`{}` installs nothing; choose a bootenv that installs an OS",
+            bootenv.name
+        );
+        return Err(Problem::invalid("bootenv", why));
+    }
+    if state.object(ObjectKind::MachinePool, &order.pool).is_some()
+        && eligible(state, order).next().is_none()
+    {
+        let detail = format!(
+            "pool `{}` has too few machines, even after the release: none that is in service meets the conditions and the \
+             pool's selector; change the conditions, or ask an operator",
+            order.pool
+        );
+        return Err(Problem::new(Code::NoMachines, detail).with("matching", 0));
+    }
+    Ok(())
+}
+
+/// The machines that an order could get if they were free.
+fn eligible<'a>(
+    state: &'a muster_storage::State,
+    order: &'a ClaimOrder,
+) -> impl Iterator<Item = &'a Pooled> {
+    let among = order.among.as_ref().map(BTreeSet::from_iter);
+    state
+        .pooled_in(&order.pool)
+        .filter(move |pooled| {
+            among
+                .as_ref()
+                .is_none_or(|among| among.contains(&pooled.machine))
+        })
+        .filter(|pooled| state.why_unwanted(pooled).is_none())
 }
 
 /// How many machines of the pool meet the conditions of an order, whether they are free or not.

@@ -87,11 +87,43 @@ fn objects_are_imported_and_changes_by_others_show() -> Result<()> {
 fn a_machine_with_a_reservation_gets_another_name() -> Result<()> {
     Site::run(1, |site| {
         site.desk.init(RENAMED)?;
-        site.desk
-            .run("tofu apply -var name=one; tofu apply -var name=other")?;
+        site.desk.run("tofu apply -var name=one")?;
+        let before = site.muster("machines get one")?;
+        site.desk.write("terraform.tfvars", "name = \"other\"\n")?;
+        site.desk.run("tofu apply")?;
+        site.desk.plans(&[])?;
+        let after = site.muster("machines get other")?;
+        ensure!(before["uuid"] == after["uuid"], "it was replaced: {after}");
         let reservation = site.muster("reservations get 10.77.0.50")?;
         ensure!(reservation["machine"] == "other", "{reservation}");
         Ok(())
+    })
+}
+
+#[test]
+#[ignore = "needs the lab"]
+fn a_destroy_spares_a_protected_machine_and_one_that_has_taken_the_name() -> Result<()> {
+    Site::run(1, |site| {
+        let desk = &site.desk;
+        desk.init(RENAMED)?;
+        desk.write("terraform.tfvars", "name = \"db1\"\n")?;
+        desk.write(
+            "new.yaml",
+            "{kind: machine, name: db1, macs: ['52:54:00:ab:cd:02']}",
+        )?;
+        desk.write(
+            "purpose.yaml",
+            "{kind: param, name: member, purpose: {text: a member of}}",
+        )?;
+        desk.run(
+            "tofu apply; muster machines rename db1 db1-old; muster apply -f new.yaml
+             muster apply -f purpose.yaml; muster params set member prod --machine db1-old
+             muster settings patch cluster -p 'protect_in_use: true'",
+        )?;
+        desk.run_in_vain("tofu destroy", "end that use first")?;
+        ensure!(!desk.read("output")?.contains("override_in_use"));
+        desk.run("muster settings patch cluster -p 'protect_in_use: false'; tofu destroy; muster machines get db1")?;
+        desk.run_in_vain("muster machines get db1-old", "db1-old")
     })
 }
 

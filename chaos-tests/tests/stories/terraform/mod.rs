@@ -4,6 +4,7 @@ mod changes;
 mod example;
 mod faults;
 mod identity;
+mod rebuilds;
 mod site;
 mod user_data;
 mod workstation;

@@ -2,15 +2,17 @@
 
 use muster_client::{Call, Client, Error};
 use muster_types::Code;
-use muster_types::claims::{CLAIM_MACHINES, NewClaim, RELEASE_MACHINES, Release};
+use muster_types::claims::{CLAIM_MACHINES, Claim, NewClaim, RELEASE_MACHINES, Release};
 use muster_types::objects::SEARCH;
 use muster_types::selector::quoted;
+use uuid::Uuid;
 
+use super::claims::{claims_of, items};
 use super::plan::{self, text};
-use crate::site::{self, has_code};
+use crate::site::{self, has_code, lacks_field};
 use crate::value::Value;
 
-/// The holder in a dry run. The real one still has its former claim, which cannot change.
+/// The holder in a dry run, if the real one is unknown, or still has its former claim, which cannot change.
 const TRIAL_HOLDER: &str = "trial-of-a-plan";
 
 /// Whether the machine of an instance meets the `labels` and `where` of this configuration.
@@ -31,16 +33,96 @@ pub async fn machine_fits(
     Ok(page.is_some_and(|page| page["items"].get(0).is_some()))
 }
 
-/// Fails if the cluster would refuse what a claim brings. A typo must not show only after a machine has been erased.
-pub async fn try_out(client: &Client, planned: &Value) -> Result<(), String> {
-    let order = NewClaim {
-        holder: TRIAL_HOLDER.to_owned(),
-        ..plan::order(planned)
+/// Checks the claim of a new instance, and returns warnings. A typo must not show only after a machine has been erased.
+///
+/// `replaced` is the machine of its predecessor. OpenTofu does not tell of a tainted one, which is found by its holder.
+pub async fn try_out(
+    client: &Client,
+    planned: &Value,
+    config: &Value,
+    replaced: Option<Uuid>,
+) -> Result<Vec<String>, String> {
+    let mut order = known_order(planned, config);
+    let held = match replaced {
+        Some(_) => machines_in(items(site::read(client, &claims_of(&order.holder)).await?)?),
+        // The plan of a first apply needs no cluster.
+        None => match site::read_once(client, &claims_of(&order.holder))
+            .await
+            .map(items)
+        {
+            Ok(Ok(claims)) => machines_in(claims),
+            _ => return Ok(Vec::new()),
+        },
     };
-    let call = Call::to(&CLAIM_MACHINES, &[]).newer().body(&order);
-    match client.json(call.dry_run()).await {
-        Err(error) if is_mistake(&error) => Err(site::told(error)),
-        _ => Ok(()),
+    if !held.is_empty() {
+        TRIAL_HOLDER.clone_into(&mut order.holder);
+    }
+    order.replaces = replaced.or(held.first().copied());
+    match dry_run(client, &order).await {
+        Err(error) if !config.is_known() && has_code(&error, Code::Unrenderable.word()) => {
+            Ok(Vec::new())
+        }
+        Err(error) if is_mistake(&error) => {
+            match order.replaces.is_some() || is_about_holder(&error) {
+                true => Err(site::told(error)),
+                // The same apply may still add what a first claim lacks.
+                false => Ok(vec![format!(
+                    "this claim would fail now: {}",
+                    site::told(error)
+                )]),
+            }
+        }
+        _ => Ok(Vec::new()),
+    }
+}
+
+/// Warns if the new holder of an instance has a claim. That is no mistake if another instance gives the holder up.
+pub async fn holder_warning(client: &Client, config: &Value) -> Option<String> {
+    let holder = config.get("holder").text()?;
+    let claims: Vec<Claim> = items(site::read(client, &claims_of(holder)).await.ok()?).ok()?;
+    (!claims.is_empty()).then(|| format!(
+        "holder `{holder}` has another claim; unless this apply ends that, the replacement can fail after its machine is erased"
+    ))
+}
+
+/// The claim of a plan, without the inputs that are not known yet.
+fn known_order(planned: &Value, config: &Value) -> NewClaim {
+    let mut order = plan::order(planned);
+    if !config.get("holder").is_known() {
+        TRIAL_HOLDER.clone_into(&mut order.holder);
+    }
+    if !config.get("params").is_known() {
+        order.params.clear();
+    }
+    if !config.is_known() {
+        // What the instance waits for may also label its machine.
+        order.r#where = None;
+    }
+    order
+}
+
+fn machines_in(claims: Vec<Claim>) -> Vec<Uuid> {
+    let machines = claims.into_iter().flat_map(|claim| claim.machines);
+    machines
+        .filter_map(|machine| machine.uuid.parse().ok())
+        .collect()
+}
+
+async fn dry_run(client: &Client, order: &NewClaim) -> Result<(), Error> {
+    let send = async |order: &NewClaim| {
+        let call = Call::to(&CLAIM_MACHINES, &[]).newer().body(order);
+        client.json(call.dry_run()).await.map(drop)
+    };
+    match send(order).await {
+        // A node of 0.6.0 tries the install only on a free machine.
+        Err(error) if lacks_field(&error, "replaces") => {
+            send(&NewClaim {
+                replaces: None,
+                ..order.clone()
+            })
+            .await
+        }
+        result => result,
     }
 }
 
@@ -52,8 +134,29 @@ pub async fn release_warnings(client: &Client, instance: &Value) -> Vec<String> 
         claim: None,
     };
     let call = Call::to(&RELEASE_MACHINES, &[]).newer().body(&release);
-    let tried = client.ask(call.dry_run()).await;
-    tried.map(|released| released.warnings).unwrap_or_default()
+    match client.ask(call.dry_run()).await {
+        Ok(released) => released.warnings,
+        Err(
+            error @ Error::Problem {
+                status: 409 | 423, ..
+            },
+        ) => vec![format!(
+            "this release would fail now: {}",
+            site::told(error)
+        )],
+        Err(_) => Vec::new(),
+    }
+}
+
+/// Whether a node has refused what the configuration says.
+pub fn is_wrong_input(error: &Error) -> bool {
+    [Code::Invalid, Code::NotFound, Code::Unrenderable]
+        .into_iter()
+        .any(|code| has_code(error, code.word()))
+}
+
+fn is_about_holder(error: &Error) -> bool {
+    matches!(error, Error::Problem { body, .. } if body["field"] == "holder")
 }
 
 fn is_mistake(error: &Error) -> bool {
@@ -66,9 +169,5 @@ fn is_mistake(error: &Error) -> bool {
     // The user of a plan may have no permission to claim at all. One who has it lacks it for this pool or bootenv.
     let is_refused_name =
         is(Code::Forbidden) && body["key"].as_str().is_some_and(|key| !key.is_empty());
-    fits_nothing
-        || is_refused_name
-        || [Code::Invalid, Code::NotFound, Code::Unrenderable]
-            .into_iter()
-            .any(is)
+    fits_nothing || is_refused_name || is_wrong_input(error)
 }

@@ -1,4 +1,4 @@
-//! The attributes of an instance, and when a plan replaces it. Only a replacement installs a machine again.
+//! The attributes of an instance, and when a plan replaces or rebuilds it. Nothing else installs a machine again.
 
 use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
@@ -11,6 +11,7 @@ use muster_types::selector::{label_field, quoted};
 use muster_types::values::Time;
 use serde_json::{Value as Json, json};
 
+use super::progress::{self, Progress};
 use super::timeouts::{self, TIMEOUTS, Wait};
 use crate::change::Plan;
 use crate::schema::{Attribute, Role, Type};
@@ -30,6 +31,14 @@ const OF_CLAIM: [&str; 8] = [
 
 /// Those of them that only choose the machine. A change replaces nothing if the present machine meets them.
 const CONDITIONS: [&str; 2] = ["labels", "where"];
+
+/// Those of them that a rebuild can change.
+pub const INPUTS: [&str; 4] = ["bootenv", "ssh_keys", "user_data", "params"];
+
+const IN_PLACE: &str = "rebuild_in_place";
+
+/// OpenTofu does not taint a resource whose update has failed. This attribute makes the next plan try again.
+pub const NEEDS_REBUILD: &str = "needs_rebuild";
 
 /// The `where` of an imported instance. The cluster does not keep how a machine was chosen.
 const IMPORTED: &str = "<imported>";
@@ -63,7 +72,18 @@ pub fn attributes() -> Vec<Attribute> {
             Role::Optional,
             "How long the claim lasts, such as 8h. A change counts from then.",
         ),
+        Attribute::new(
+            IN_PLACE,
+            Type::Bool,
+            Role::Optional,
+            "Keep the machine when bootenv, ssh_keys, user_data or params change, and erase only its OS disk.",
+        ),
         timeouts::attribute(),
+        got(
+            NEEDS_REBUILD,
+            Type::Bool,
+            "True while its last rebuild has not succeeded.",
+        ),
         got("expires_at", Type::Text, "When the claim expires."),
         got("id", Type::Text, "The holder."),
         got("claim_id", Type::Number, "The id of its claim."),
@@ -105,10 +125,9 @@ pub fn ttl_secs(instance: &Value) -> Result<Option<u64>, String> {
 
 /// The instance with the time at which its claim expires.
 pub fn with_expiry(instance: &Value, at: Option<&Time>) -> Value {
-    Value::object(&attributes(), |attribute| match attribute.name.as_str() {
-        "expires_at" => Value::of(&json!(at), &attribute.kind),
-        name => instance.get(name).clone(),
-    })
+    instance
+        .clone()
+        .with("expires_at", Value::of(&json!(at), &Type::Text))
 }
 
 /// Whether an instance exists, and its configuration has other conditions, all of which are known.
@@ -148,7 +167,40 @@ pub fn planned(prior: &Value, config: &Value, still_fits: bool) -> Result<Plan, 
         .into_iter()
         .filter(|name| !is_harmless(name))
         .collect();
-    Ok(Plan::new(prior, state, &changed))
+    in_place_if_asked(prior, Plan::new(prior, state, &changed))
+}
+
+/// Turns a replacement into an update, if the configuration asks for that and a rebuild can make all changes.
+fn in_place_if_asked(prior: &Value, plan: Plan) -> Result<Plan, String> {
+    let is_due = !plan.replaced_by.is_empty() || needs_rebuild(prior);
+    if !is_due || !plan.replaced_by.iter().all(|name| INPUTS.contains(name)) {
+        return Ok(plan);
+    }
+    let bootenv = plan.state.get("bootenv");
+    match plan.state.get(IN_PLACE) {
+        Value::Unknown => Err(format!(
+            "{IN_PLACE}: must be known in the plan, because it decides which disks are erased"
+        )),
+        Value::Bool(true) if bootenv.is_known() && is_empty(&bootenv.json()) => Err(format!(
+            "bootenv: a rebuild needs one; set it, or remove `{IN_PLACE}` to replace the instance"
+        )),
+        Value::Bool(true) => Ok(Plan::new(
+            prior,
+            plan.state.with(NEEDS_REBUILD, Value::Null),
+            &[],
+        )),
+        _ => Ok(plan),
+    }
+}
+
+fn needs_rebuild(instance: &Value) -> bool {
+    *instance.get(NEEDS_REBUILD) == Value::Bool(true)
+}
+
+/// Whether the update of an instance installs its machine again.
+pub fn is_rebuild(prior: &Value, planned: &Value) -> bool {
+    *planned.get(IN_PLACE) == Value::Bool(true)
+        && (needs_rebuild(prior) || !INPUTS.iter().all(|name| is_same(name, prior, planned)))
 }
 
 /// Whether the configuration asks for nothing new in this attribute of an instance that exists.
@@ -260,6 +312,10 @@ fn with_machine(instance: &Value, claim_id: u64, machine: &ClaimedMachine) -> Va
             shown[name] = instance.get(name).json();
         }
     }
+    // The install may have succeeded after the apply gave up.
+    if needs_rebuild(instance) && progress::of_claim(machine) != Progress::Done {
+        shown[NEEDS_REBUILD] = true.into();
+    }
     shown["claim_id"] = claim_id.into();
     shown["id"] = text(instance, "holder").into();
     Value::object(&attributes(), |it| match it.role {
@@ -329,6 +385,60 @@ mod tests {
         let plan = planned(&created(), &config(more)).unwrap();
         assert!(plan.replaced_by.is_empty());
         assert_eq!(Wait::DELETE.of(&plan.state).unwrap().as_secs(), 9 * 3600);
+    }
+
+    fn outcome(prior: &Value, more: &Json) -> &'static str {
+        match planned(prior, &config(more.clone())) {
+            Err(_) => "refused",
+            Ok(plan) if !plan.replaced_by.is_empty() => "replaced",
+            Ok(plan) if plan.state != *prior && is_rebuild(prior, &plan.state) => "rebuilt",
+            Ok(_) => "kept",
+        }
+    }
+
+    #[test]
+    fn only_new_inputs_rebuild_an_instance() {
+        for (more, expected) in [
+            (json!({IN_PLACE: true}), "kept"),
+            (json!({IN_PLACE: "unknown"}), "kept"),
+            (
+                json!({IN_PLACE: true, "ttl": "8h", "ssh_keys": [KEY]}),
+                "kept",
+            ),
+            (json!({IN_PLACE: true, "bootenv": "unknown"}), "rebuilt"),
+            (json!({IN_PLACE: true, "user_data": null}), "rebuilt"),
+            (json!({IN_PLACE: true, "ssh_keys": []}), "rebuilt"),
+            (json!({IN_PLACE: true, "params": {}}), "rebuilt"),
+            (
+                json!({IN_PLACE: true, "params": {}, "pool": "ci"}),
+                "replaced",
+            ),
+            (json!({IN_PLACE: false, "params": {}}), "replaced"),
+            (json!({IN_PLACE: "unknown", "params": {}}), "refused"),
+            (json!({IN_PLACE: true, "bootenv": null}), "refused"),
+        ] {
+            assert_eq!(outcome(&created(), &more), expected, "{more}");
+        }
+    }
+
+    #[test]
+    fn a_rebuild_is_repeated_until_an_install_has_succeeded() {
+        let failed = created()
+            .with(IN_PLACE, Value::Bool(true))
+            .with(NEEDS_REBUILD, Value::Bool(true));
+        for (phase, in_place, expected) in [
+            ("failed", true, "rebuilt"),
+            ("failed", false, "kept"),
+            ("installed", true, "kept"),
+        ] {
+            let machine = serde_json::from_value(json!({"install": {"phase": phase}})).unwrap();
+            let read = with_machine(&failed, 7, &machine);
+            assert_eq!(
+                outcome(&read, &json!({IN_PLACE: in_place})),
+                expected,
+                "{phase} {in_place}"
+            );
+        }
     }
 
     #[test]

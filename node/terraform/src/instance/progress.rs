@@ -16,6 +16,14 @@ pub enum Progress {
 /// Whether a claimed machine is ready: installed, or switched on if it gets no system.
 pub fn of_claim(machine: &ClaimedMachine) -> Progress {
     let name = &machine.name;
+    if let Some(why) = &machine.preparation_failure {
+        return Progress::Failed(format!("machine `{name}` cannot be handed over: {why}"));
+    }
+    if machine.preparing == Some(true) {
+        return Progress::Pending(format!(
+            "the claim workflow of its pool still runs on `{name}`"
+        ));
+    }
     let look = format!("see `muster machines timeline {name}`");
     if let Some(install) = &machine.install {
         let (phase, why) = (&install.phase, install.why.as_deref().unwrap_or_default());
@@ -53,7 +61,8 @@ pub fn of_release(listed: Option<&PooledMachine>) -> Progress {
     match &pooled.phase {
         PoolState::Free | PoolState::Held | PoolState::Withdrawn => Progress::Done,
         PoolState::Failed => Progress::Failed(format!(
-            "the release of `{name}` has failed: {}; fix that, and run `muster machines release {name}`",
+            "the release of `{name}` has failed: {}; fix that, and run `muster machines release {name}`. If the machine \
+             may have another use by now, ask an operator instead",
             pooled.why.as_deref().unwrap_or_default()
         )),
         PoolState::Releasing | PoolState::Other(_) => Progress::Pending(format!(
@@ -97,9 +106,22 @@ mod tests {
     }
 
     #[test]
+    fn a_machine_is_not_ready_before_the_claim_workflow_has_succeeded() {
+        for (failure, expected) in [(None, "pending"), (Some("job 7 has failed"), "failed")] {
+            let shown = json!({"preparing": true, "preparation_failure": failure});
+            let machine: ClaimedMachine = serde_json::from_value(shown).unwrap();
+            assert_eq!(word(&of_claim(&machine)), expected);
+        }
+    }
+
+    #[test]
     fn a_release_ends_when_the_machine_is_free_or_cannot_be_erased() {
         assert_eq!(of_release(None), Progress::Done);
-        for (phase, expected) in [("releasing", "pending"), ("release_failed", "failed")] {
+        for (phase, expected) in [
+            ("releasing", "pending"),
+            ("release_failed", "failed"),
+            ("withdrawn", "done"),
+        ] {
             let pooled: PooledMachine = serde_json::from_value(json!({"phase": phase})).unwrap();
             assert_eq!(word(&of_release(Some(&pooled))), expected, "{phase}");
         }

@@ -31,7 +31,7 @@ impl Wait {
     pub const CREATE: Self = Self {
         name: "create",
         default: "1h",
-        about: "For a free machine and its install.",
+        about: "For a free machine and its install, or for a rebuild.",
     };
     pub const DELETE: Self = Self {
         name: "delete",

@@ -90,9 +90,16 @@ impl Objects {
     /// The fields that never change.
     fn fixed(&self) -> Vec<&'static str> {
         match self.kind {
-            ObjectKind::Machine => vec!["name", "uuid"],
+            ObjectKind::Machine => vec!["uuid"],
             kind => vec![kind.key_field()],
         }
+    }
+
+    /// Whether a machine that exists gets another name.
+    pub fn is_renamed(&self, prior: &Value, wanted: &Value) -> bool {
+        self.kind == ObjectKind::Machine
+            && !prior.is_null()
+            && prior.get("name") != wanted.get("name")
     }
 
     /// An answer of the API with a value for each attribute.
@@ -184,12 +191,13 @@ impl Objects {
     pub fn planned(&self, prior: &ResourceState, config: &Value, same: &BTreeSet<String>) -> Plan {
         let memory = Memory::of(prior);
         let mut fixed = self.fixed();
+        let is_renamed = self.is_renamed(&prior.state, config) && !same.contains("name");
         let state = Value::object(&self.attributes, |it| {
             let given = config.get(&it.name);
             let was_set = memory.set.contains(&it.name) && !fixed.contains(&it.name.as_str());
             if !given.is_null() && !same.contains(&it.name) {
                 given.clone()
-            } else if prior.state.is_null() {
+            } else if prior.state.is_null() || (is_renamed && it.name == ID) {
                 Value::Unknown
             } else if given.is_null() && was_set {
                 Value::of(&default_of(it), &it.kind)
@@ -197,7 +205,7 @@ impl Objects {
                 prior.state.get(&it.name).clone()
             }
         });
-        // A machine with another name is another machine, and the old one cannot go while its reservation stays.
+        // Another name may be that of another machine, and the old one cannot go while its reservation stays.
         if self.kind == ObjectKind::Reservation && !prior.state.get("machine").is_null() {
             fixed.push("machine");
         }
@@ -399,11 +407,12 @@ mod tests {
     }
 
     #[test]
-    fn only_another_key_replaces_an_object() {
+    fn only_another_uuid_replaces_a_machine() {
         let kept = created(&config(json!({})), answer(json!({})));
         let replaced_by = |more: Json| plan(&kept, &config(more)).replaced_by;
-        assert_eq!(replaced_by(json!({"name": "m2"})), ["name"]);
-        assert_eq!(replaced_by(json!({"name": "unknown"})), ["name"]);
+        assert_eq!(replaced_by(json!({"uuid": "unknown"})), ["uuid"]);
+        assert!(replaced_by(json!({"name": "m2"})).is_empty());
+        assert!(replaced_by(json!({"name": "unknown"})).is_empty());
         assert!(replaced_by(json!({"macs": "unknown"})).is_empty());
     }
 }
