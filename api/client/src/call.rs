@@ -228,6 +228,11 @@ impl<A, B, Q> Call<A, B, Q> {
         self
     }
 
+    /// Whether it has this query parameter.
+    pub(crate) fn has_query(&self, name: &str) -> bool {
+        self.query.iter().any(|(known, _)| known == name)
+    }
+
     /// Sets a header.
     #[must_use]
     pub fn header(mut self, name: &'static str, value: impl Into<String>) -> Self {

@@ -274,7 +274,11 @@ impl Client {
 
     async fn send_any(&self, call: Call) -> Result<Response, Error> {
         let mut call = call.keyed();
-        if let Some(machines) = self.override_in_use.as_ref().filter(|_| !call.reads()) {
+        if let Some(machines) = self
+            .override_in_use
+            .as_ref()
+            .filter(|_| !call.reads() && !call.has_query("override_in_use"))
+        {
             call = call.query("override_in_use", machines);
         }
         let deadline = Instant::now() + self.timeout;

@@ -53,3 +53,31 @@ async fn hosts_come_in_pages_with_what_their_reader_may_read() {
         (&json!({"own": 1}), &none, &Value::Null)
     );
 }
+
+#[tokio::test]
+async fn the_params_of_a_tenant_are_told_apart_from_those_of_the_site() {
+    let api = Api::new().await;
+    let objects = json!([
+        {"kind": "machine", "name": "a", "macs": [mac(1)], "params": {"port": 80}},
+        {"kind": "workflow", "name": "release", "steps": [{"approve": "Clean"}]},
+    ]);
+    api.apply(&objects).await.expect(200);
+    let offer = json!({"pool": "ci", "machines": ["a"]});
+    api.post("/api/v1/pooled/offer", &offer).await.expect(200);
+    let claim = json!({"pool": "ci", "holder": "web", "params": {"port": 81}});
+    api.post("/api/v1/claims", &claim).await.expect(200);
+    let other = api
+        .robot("ops", json!([{"verbs": ["read"], "kinds": ["machines"]}]))
+        .await;
+    for (token, foreign) in [
+        (api.token("admin").await, Value::Null),
+        (other, json!(["port"])),
+    ] {
+        let page = api.by(&token, "GET /hosts", Value::Null).await.json();
+        let host = &page["items"][0];
+        assert_eq!(host["params"]["port"], 81);
+        assert_eq!(host["site_params"], json!({"port": 80}));
+        assert_eq!(host["tenant_params"], foreign);
+        assert!(host["status"].is_string(), "{host}");
+    }
+}

@@ -1,5 +1,7 @@
 //! What the answers say about machines in use, and what the API keeps from being undone by accident.
 
+mod sync;
+
 use muster_storage::Command;
 use muster_storage::command::{JobCommand, JobOrder, PutMode};
 use muster_storage::model::Object;

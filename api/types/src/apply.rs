@@ -15,10 +15,10 @@ use crate::writes::{Difference, HURT, ObjectKey, Sides, Told};
 
 endpoints! {
     /// Write an array of objects. If one is refused, none is written. Up to 10,000 changes are one step.
-    pub const APPLY: Endpoint<Applied, Bundle> =
+    pub const APPLY: Endpoint<Applied, Bundle, Skipping> =
         post("/apply", Anywhere(Write)).takes_bundle().dry(Dry::OwnAnswer).refuses(&[412, 423]);
     /// Say what an apply of these objects would change, with each object before and after. Writes nothing.
-    pub const PREVIEW_APPLY: Endpoint<Applied, Bundle> =
+    pub const PREVIEW_APPLY: Endpoint<Applied, Bundle, Skipping> =
         post("/apply/preview", Anywhere(Write)).takes_bundle().dry(Dry::Always).refuses(&[412, 423]);
     /// Write an array of objects as this set. If one is refused, none is written.
     pub const APPLY_SET: Endpoint<Applied, Bundle, Pruning> =
@@ -40,13 +40,21 @@ endpoints! {
 }
 
 queries! {
-    /// What an apply may delete.
+    /// What the apply of a set may delete or leave out.
     #[derive(Copy)]
     pub struct Pruning {
         /// `true`: delete the objects that the set had and that are not in this request.
         pub prune?: bool,
         /// Refuse the request if it would delete more objects than this. Default: 10.
         pub max_deletions: Option<usize>,
+        /// `true`: leave out the machines whose change `protect_in_use` refuses, and what depends on their change.
+        pub skip_protected?: bool,
+    }
+
+    /// What an apply may leave out.
+    pub struct Skipping {
+        /// `true`: leave out the machines whose change `protect_in_use` refuses, and what depends on their change.
+        pub skip_protected?: bool,
     }
 }
 
@@ -122,6 +130,8 @@ answers! {
         pub renamed_from?: Option<String> = "m0",
         /// Why it was kept as it is.
         pub reason?: Option<String> = "it is locked",
+        /// True if `skip_protected` has left out its change, or its rename.
+        pub skipped?: Option<bool>,
         /// In a dry run: its two versions, if they differ.
         #[serde(flatten)]
         pub sides: Option<Sides>,

@@ -13,6 +13,13 @@ pub const FILES_HEADER: &str = "muster-files";
 /// With this header the command line says that `muster export` has written all files of an apply.
 pub const EXPORT_HEADER: &str = "muster-export";
 
+/// In this header the command line says which objects of an apply come from an export, as in `export=3,other=1`. It is
+/// read like [`Files`].
+pub const ORIGINS_HEADER: &str = "muster-origins";
+
+/// In [`ORIGINS_HEADER`], the word for objects from an export.
+pub const FROM_EXPORT: &str = "export";
+
 /// The files of an apply in their order, each with the number of its objects, as in `subnets.yaml=3,dns.yaml=1`.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Files {

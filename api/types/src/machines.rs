@@ -252,8 +252,16 @@ answers! {
         pub profiles: Vec<String> = ["web"],
         /// Its labels.
         pub labels: BTreeMap<String, String> = json!({"rack": "r1"}),
-        /// Its params, also those from profiles and defaults.
+        /// Its params, also those from profiles, defaults and its claim.
         pub params: Fields = json!({"timezone": "Europe/Paris"}),
+        /// Its params without those of its claim.
+        pub site_params?: Option<Fields> = json!({"timezone": "Europe/Paris"}),
+        /// The names of the `params` that the claim of another user has replaced or added.
+        pub tenant_params?: Vec<String> = ["timezone"],
+        /// Its status.
+        pub status?: Option<String> = "installed",
+        /// Why it has this status.
+        pub status_reason?: Option<String> = "debian",
         /// The phase of its latest install.
         pub phase: Option<String> = "installed",
         /// The machine pool that it is in.

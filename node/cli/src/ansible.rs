@@ -13,7 +13,7 @@ use serde_json::{Map, Value, json};
 
 use crate::requests::{pages, read};
 use crate::resource::Selector;
-use crate::{Context, Error};
+use crate::{Context, Error, confirm};
 
 /// The labels of which Cobbler's plugin makes groups.
 const COBBLER_LABELS: [&str; 3] = ["mgmt_classes", "owners", "status"];
@@ -61,6 +61,9 @@ pub async fn run(context: &Context, options: &InventoryOptions) -> Result<(), Er
         );
     }
     let hosts: Vec<InventoryHost> = items.iter().map(read).collect::<Result<_, _>>()?;
+    if let Some(warning) = tenant_warning(&hosts) {
+        eprintln!("muster: warning: {warning}");
+    }
     let answer = match &options.host {
         None => {
             if hosts.is_empty() {
@@ -78,6 +81,18 @@ pub async fn run(context: &Context, options: &InventoryOptions) -> Result<(), Er
         })?,
     };
     context.printer.text(&format!("{answer}\n"))
+}
+
+/// Says where a playbook would get values that another user has chosen.
+fn tenant_warning(hosts: &[InventoryHost]) -> Option<String> {
+    let affected = hosts.iter().filter(|host| !host.tenant_params.is_empty());
+    let machines = Vec::from_iter(affected.map(|host| host.name.clone()));
+    let params = BTreeSet::from_iter(hosts.iter().flat_map(|host| &host.tenant_params));
+    let params = Vec::from_iter(params.iter().map(|name| name.escape_debug().to_string()));
+    (!machines.is_empty()).then(|| format!(
+        "claims of other users set {} in `muster_params` of {}; `muster_site_params` has only the site's values",
+        confirm::some_of(&params), confirm::some_of(&machines)
+    ))
 }
 
 /// A host with the name of a group would give its variables to the whole group, and `localhost` would get the tasks that
@@ -138,10 +153,11 @@ fn group_name(text: &str) -> String {
     text.replace(|character: char| !character.is_alphanumeric(), "_")
 }
 
-/// The phases, pool and holder that a machine has. Each becomes a variable and a group.
+/// The status, phases, pool and holder that a machine has. Each becomes a variable and a group.
 fn status(host: &InventoryHost) -> impl Iterator<Item = (&'static str, &str)> {
     let claim_phase = host.claim_phase.as_ref().map(PoolState::as_str);
     let all = [
+        ("status", host.status.as_deref()),
         ("phase", host.phase.as_deref()),
         ("pool", host.pool.as_deref()),
         ("claim_phase", claim_phase),
@@ -177,6 +193,12 @@ fn variables(host: &InventoryHost) -> Value {
         ("params", host.params.0.clone()),
     ] {
         variables.insert(format!("muster_{name}"), as_text(value));
+    }
+    if let Some(params) = &host.site_params {
+        variables.insert("muster_site_params".to_owned(), as_text(params.0.clone()));
+    }
+    if let Some(reason) = &host.status_reason {
+        variables.insert("muster_status_reason".to_owned(), as_text(json!(reason)));
     }
     for (name, value) in status(host) {
         variables.insert(format!("muster_{name}"), as_text(value.into()));
@@ -226,6 +248,34 @@ mod tests {
             let alone = variables_of(host, &hosts, false).unwrap();
             assert_eq!(alone["muster_name"], *name);
         }
+    }
+
+    #[test]
+    fn the_status_and_the_params_of_the_site_have_names_of_their_own() {
+        let hosts = [InventoryHost {
+            name: "m1".to_owned(),
+            labels: [("status".to_owned(), "active".to_owned())].into(),
+            status: Some("failed".to_owned()),
+            status_reason: Some("{{ 6*7 }}".to_owned()),
+            site_params: Some(muster_types::values::Fields(json!({"port": 80}))),
+            tenant_params: vec!["port".to_owned()],
+            ..InventoryHost::default()
+        }];
+        let found = inventory(&hosts, false);
+        for group in ["status_failed", "label_status_active"] {
+            assert_eq!(found[group]["hosts"], json!(["m1"]), "{group}");
+        }
+        let variables = &found["_meta"]["hostvars"]["m1"];
+        assert_eq!(
+            variables["muster_status_reason"]["__ansible_unsafe"],
+            "{{ 6*7 }}"
+        );
+        assert_eq!(variables["muster_site_params"]["port"], 80);
+        assert!(
+            tenant_warning(&hosts)
+                .unwrap()
+                .contains("port in `muster_params` of m1")
+        );
     }
 
     #[test]

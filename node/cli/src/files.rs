@@ -13,6 +13,7 @@ use muster_client::Error as ClientError;
 use muster_input::read::{self, Content, Field, Node};
 use muster_input::{Empty, fit_object};
 use muster_model::ObjectKind;
+use muster_types::headers::FROM_EXPORT;
 use muster_types::headers::Files;
 use muster_types::writes::{Listed, ObjectProblem, ProblemBody};
 use serde::Deserialize as _;
@@ -40,6 +41,9 @@ pub struct FileArgument {
     pub force: bool,
 }
 
+/// Begins a line in all YAML that `muster export` writes.
+pub const EXPORT_COMMENT: &str = "# Written by `muster export`.";
+
 /// The objects of some files, and where each one stands.
 pub struct Written {
     /// The objects as they are sent.
@@ -52,6 +56,7 @@ pub struct Written {
 /// Where an object stands.
 struct Place {
     file: String,
+    is_exported: bool,
     kind: Option<ObjectKind>,
     node: Node,
 }
@@ -118,6 +123,10 @@ pub async fn secrets(context: &Context, path: &Path) -> Result<Written, Error> {
 fn parse(contents: Contents, kind: Option<ObjectKind>) -> Result<Written, Error> {
     let (mut places, mut faults, mut others) = (Vec::new(), Vec::new(), Vec::new());
     for (file, bytes) in contents {
+        let is_exported = String::from_utf8_lossy(&bytes)
+            .trim_start_matches('\u{feff}')
+            .lines()
+            .any(|line| line.starts_with(EXPORT_COMMENT));
         let (documents, found) = read::all(&bytes);
         let found = found.into_iter();
         faults.extend(found.map(|it| format!("{file}:{}: {}", it.line, it.problem)));
@@ -129,6 +138,7 @@ fn parse(contents: Contents, kind: Option<ObjectKind>) -> Result<Written, Error>
                 continue;
             }
             places.push(Place {
+                is_exported,
                 file: file.clone(),
                 kind: fit_object(kind, &mut node, Empty::Kept),
                 node,
@@ -225,6 +235,18 @@ pub async fn object(
 }
 
 impl Written {
+    /// For each object, a word that says whether it comes from an export.
+    pub fn origins(&self) -> Vec<&str> {
+        let origin = |place: &Place| {
+            if place.is_exported {
+                FROM_EXPORT
+            } else {
+                "other"
+            }
+        };
+        self.places.iter().map(origin).collect()
+    }
+
     /// Leaves out the objects that are not wanted.
     pub fn retain(&mut self, wanted: impl Fn(&Value) -> bool) {
         let both = self.objects.drain(..).zip(self.places.drain(..));

@@ -127,3 +127,59 @@ fn claims_in_a_backup_of_schema_6_stay_in_doubt_after_resume_and_finalize() {
     user.done("--data-dir new content upgrade kubernetes --yes");
     user.check("--data-dir new machines list", 0, MEMBER);
 }
+
+#[test]
+fn a_protected_machine_stops_neither_a_diff_nor_an_apply_that_skips_it() {
+    let (user, _site) = with_kubernetes();
+    user.done("params set kubernetes-member prod --machine m1");
+    fs::write(user.path("protect.yaml"), "protect_in_use: true").unwrap();
+    user.done("settings patch cluster -f protect.yaml");
+    fs::write(
+        user.path("site.yaml"),
+        machines(1..=2).replace("52:54:00:01", "52:54:00:02"),
+    )
+    .unwrap();
+    for diff in [
+        "diff -f site.yaml",
+        "diff -f site.yaml --override-in-use m2",
+    ] {
+        let said = crate::process::said(&user.command(diff).output().unwrap());
+        for part in ["+++ machine m1", "+++ machine m2", "would refuse", MEMBER] {
+            assert!(said.contains(part), "{part}: {said}");
+        }
+    }
+    user.check("apply -f site.yaml", 4, "protect_in_use");
+    user.check(
+        "apply -f site.yaml --skip-protected",
+        8,
+        "`protect_in_use`: m1;",
+    );
+    user.check("machines list", 0, "52:54:00:01:00:01");
+    user.check("machines list", 0, "52:54:00:02:00:02");
+}
+
+#[test]
+fn an_export_gives_a_purpose_only_to_a_machine_that_it_creates() {
+    let (user, _site) = with_kubernetes();
+    user.done("params set kubernetes-member prod --machine m1");
+    user.done("machines maintenance start m2");
+    user.check("export out", 0, "1 maintenance mark");
+    fs::write(
+        user.path("printed.yaml"),
+        user.command("export").output().unwrap().stdout,
+    )
+    .unwrap();
+    fs::write(user.path("out/own.yaml"), machines(3..=3)).unwrap();
+    user.done("params unset kubernetes-member --machine m1");
+    for apply in [
+        "apply -f out",
+        "apply -f printed.yaml",
+        "machines apply -f out/machines.yaml",
+    ] {
+        user.check(apply, 0, "muster params set");
+        assert!(!user.done("machines list").contains(MEMBER), "{apply}");
+    }
+    user.done("machines delete m1");
+    user.done("apply -f out");
+    user.check("machines list", 0, MEMBER);
+}

@@ -113,6 +113,8 @@ features! {
     GuardedClaims = 8,
     /// A job records the machines that it has left out.
     SkippedTargets = 8,
+    /// The machines of one bundle can swap their MACs.
+    MacSwaps = 8,
 }
 
 impl State {

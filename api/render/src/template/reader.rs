@@ -23,7 +23,7 @@ pub fn readable_params<'a>(
 }
 
 /// Those of these params of a machine that may be read.
-pub(super) fn only_readable<'a>(
+pub fn only_readable<'a>(
     rights: &Rights,
     machine: &Machine,
     mut params: BTreeMap<&'a str, ParamValue<'a>>,

@@ -330,7 +330,9 @@ impl Applying {
             let file = self.remembered_name();
             let is_known = match self.last.as_deref() {
                 // Another name of the file is no reason to write.
-                Some(last) => last.fields == fields && last.bootenv == self.bootenv,
+                Some(last) => {
+                    !last.is_pruned && last.fields == fields && last.bootenv == self.bootenv
+                }
                 None => self.was_read && fields.is_empty(),
             };
             // If others change an unchanged object meanwhile, their change counts as later than this apply.

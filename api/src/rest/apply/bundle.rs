@@ -1,10 +1,13 @@
 //! Writes many objects. All are checked first: if one is refused, none is written.
 
 mod expectation;
+mod exports;
 mod identity;
+mod kept_secrets;
 mod protected;
 mod prune;
 mod renames;
+mod skipped;
 mod steps;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -21,7 +24,6 @@ use muster_storage::model::{Object, ObjectKind, SetName};
 use muster_storage::{Command, Effect};
 use muster_types::apply::{self as api, Applied, AppliedObject, Became, Expectation};
 use muster_types::fields::PARTIAL;
-use muster_types::headers::{EXPORT_HEADER, FILES_HEADER, Files};
 use muster_types::limits::{BUNDLE_OBJECTS_MAX, DELETIONS_DEFAULT};
 use muster_types::query::Force;
 use muster_types::values::Fields;
@@ -46,10 +48,12 @@ use crate::rest::write::trial::{self, Report};
 use crate::rest::write::{ATTEMPTS, AuthenticatedCaller, Caller, busy, permit};
 use crate::{App, Shared};
 
+use exports::Sources;
 use protected::Protection;
 use prune::Pruning;
 pub use prune::dropped;
 use renames::Rename;
+use skipped::Skipped;
 
 pub fn bind(handlers: &mut Handlers) {
     handlers.on(&api::APPLY, apply);
@@ -57,8 +61,8 @@ pub fn bind(handlers: &mut Handlers) {
     handlers.on(&api::APPLY_SET, apply);
 }
 
-// Only the apply of a set is admitted with these parameters.
-impl Takes<api::Bundle, ()> for Params<api::Pruning> {}
+// Only the apply of a set is admitted with the parameters of a prune.
+impl Takes<api::Bundle, api::Skipping> for Params<api::Pruning> {}
 
 /// A request to apply objects.
 struct Bundle<'a> {
@@ -67,7 +71,7 @@ struct Bundle<'a> {
     set: SetName,
     options: api::Pruning,
     force: Force,
-    files: Files,
+    sources: Sources,
     sent: Vec<Sent>,
 }
 
@@ -106,26 +110,14 @@ async fn apply(
     let has_many =
         |state: &muster_storage::State| state.all_applied().nth(Command::MANY_MAX).is_some();
     let is_large = items.len() > Command::MANY_MAX || options.prune && app.cluster.read(has_many);
-    let mut files = files(&headers)?;
-    files.are_export = headers.contains_key(EXPORT_HEADER);
+    let sources = Sources::read(&headers)?;
     let shared = app.clone();
     let work =
-        async move { read_and_apply(&shared, caller, set, options, force, files, items).await };
+        async move { read_and_apply(&shared, caller, set, options, force, sources, items).await };
     match is_large {
         true => aside(&app, work).await.map(Json),
         false => work.await.map(Json),
     }
-}
-
-/// The files that the objects come from, if the client says so.
-fn files(headers: &HeaderMap) -> Result<Files, Problem> {
-    let Some(header) = headers.get(FILES_HEADER) else {
-        return Ok(Files::default());
-    };
-    header.to_str().ok().and_then(Files::read).ok_or_else(|| {
-        let advice = "write each file with the number of its objects, as in a.yaml=3,b.yaml=1";
-        Problem::new(Code::Malformed, format!("{FILES_HEADER}: {advice}"))
-    })
 }
 
 /// Does work that takes seconds on a thread of its own, until the client leaves or the node stops.
@@ -148,7 +140,7 @@ async fn read_and_apply(
     set: SetName,
     options: api::Pruning,
     force: Force,
-    files: Files,
+    sources: Sources,
     items: Vec<Node>,
 ) -> Result<Applied, Problem> {
     let mut sent = valid(app, caller.rights(), &set, options, items).await?;
@@ -165,11 +157,11 @@ async fn read_and_apply(
         set,
         options,
         force,
-        files,
+        sources,
         sent,
     };
     let mut answer = bundle.apply_with_retries(&renames).await?;
-    renames::finish(&bundle, &renames, &mut answer).await;
+    renames::finish(&bundle, renames, &mut answer).await;
     Ok(answer)
 }
 
@@ -278,6 +270,24 @@ struct Prepared {
     told: Vec<Warning>,
     /// Whom the apply hurts, and what it removes of other files.
     hurts: Vec<Warning>,
+    skipped: Skipped,
+}
+
+impl Prepared {
+    /// Leaves an object as it is stored, if it is among the skipped ones. Returns whether it is.
+    fn skip(&mut self, state: &muster_storage::State, object: &Object) -> bool {
+        let Some(reason) = self.skipped.reason(state, object) else {
+            return false;
+        };
+        let (kind, key) = (object.kind(), object.key());
+        self.objects
+            .extend(state.object(kind, &key).map(|record| record.object.clone()));
+        self.items.push(AppliedObject {
+            skipped: Some(true),
+            ..prune::kept(kind, key, reason)
+        });
+        true
+    }
 }
 
 impl Bundle<'_> {
@@ -334,7 +344,11 @@ impl Bundle<'_> {
         let hurts = caller
             .hurts(app, &prepared.objects, &prepared.deleted)
             .await;
-        prepared.hurts = [hurts, prepared.hurts].concat();
+        let now = app.cluster.now();
+        let secrets = app
+            .cluster
+            .read(|state| kept_secrets::of_pruned(state, now, &prepared.deleted));
+        prepared.hurts = [hurts, secrets, prepared.hurts].concat();
         let commands = prepared.first.drain(..).chain(prepared.writes.drain(..));
         let (effects, revision) = steps::write_all(app, caller, commands.collect()).await?;
         // The cluster says so again for a request that was sent twice.
@@ -345,6 +359,9 @@ impl Bundle<'_> {
                 item.result = Became::Created;
             }
         }
+        prepared.told.extend(caller.read_written(app, |state| {
+            kept_secrets::of_created(caller.rights(), state, &prepared.items)
+        }));
         Ok(self.answer(prepared, renames, revision.0, report))
     }
 
@@ -355,28 +372,25 @@ impl Bundle<'_> {
         if !repeats {
             prepared.first = expectation::guards(app, rights, &self.sent)?;
         }
-        let drafts = self.sent.iter().flat_map(|it| it.draft.clone()).collect();
-        let merged = app.read_for(self.sent.len(), |state| {
-            merged(rights, state, &self.set, drafts)
+        let (all, mut objects) = self.merge(repeats, &digests)?;
+        app.read_for(objects.len(), |state| {
+            for (sent, object) in self.sent.iter().zip(&mut objects) {
+                prepared
+                    .told
+                    .extend(self.sources.keep_purposes(state, sent.index, object));
+            }
         });
-        let (mut all, mut objects) = (Vec::new(), Vec::new());
-        for (applying, draft) in merged.into_iter().collect::<Result<Vec<_>, _>>()? {
-            let (place, read_at) = (place(&draft), draft.read_at.filter(|_| !repeats));
-            let object = draft.parse().map_err(|problem| problem.inside(&place))?;
-            let object = app
-                .cluster
-                .read(|state| state.merged(&object, rights.user()));
-            check_file(app, &object).map_err(|problem| problem.inside(&place))?;
-            unchanged_since(app, rights, &digests, read_at, &object)?;
-            all.push(applying);
-            objects.push(object);
-        }
         permit::objects(app, rights, &objects, PutMode::Apply)?;
         let before = settle_together(app, rights, &mut objects, self.force)?;
+        if self.options.skip_protected {
+            prepared.skipped = app.read_for(objects.len(), |state| {
+                Skipped::find(&self.caller, state, &objects)
+            });
+        }
 
         let mut all: Vec<(Applying, Object)> = all.into_iter().zip(objects).collect();
         for (sent, (applying, _)) in self.sent.iter().zip(&mut all) {
-            applying.comes_from(self.files.name_at(sent.index));
+            applying.comes_from(self.sources.files.name_at(sent.index));
         }
         let conflicts = self
             .sent
@@ -403,6 +417,32 @@ impl Bundle<'_> {
         Ok(prepared)
     }
 
+    /// The sent objects, merged with the stored ones.
+    fn merge(
+        &self,
+        repeats: bool,
+        digests: &Digests,
+    ) -> Result<(Vec<Applying>, Vec<Object>), Problem> {
+        let (app, rights) = (self.app, self.caller.rights());
+        let drafts = self.sent.iter().flat_map(|it| it.draft.clone()).collect();
+        let merged = app.read_for(self.sent.len(), |state| {
+            merged(rights, state, &self.set, drafts)
+        });
+        let (mut all, mut objects) = (Vec::new(), Vec::new());
+        for (applying, draft) in merged.into_iter().collect::<Result<Vec<_>, _>>()? {
+            let (place, read_at) = (place(&draft), draft.read_at.filter(|_| !repeats));
+            let object = draft.parse().map_err(|problem| problem.inside(&place))?;
+            let object = app
+                .cluster
+                .read(|state| state.merged(&object, rights.user()));
+            check_file(app, &object).map_err(|problem| problem.inside(&place))?;
+            unchanged_since(app, rights, digests, read_at, &object)?;
+            all.push(applying);
+            objects.push(object);
+        }
+        Ok((all, objects))
+    }
+
     /// Adds the write of each object, and what becomes of it. Returns the conditions that these writes need.
     fn add_writes(
         &self,
@@ -418,10 +458,13 @@ impl Bundle<'_> {
             machines: machines.map(Object::key).collect(),
         };
         // An export has the objects of all sets. In one more set, they would conflict with the next change of their own.
-        let is_copy = self.files.are_export && self.set.is_default() && !self.options.prune;
+        let is_copy = self.sources.files.are_export && self.set.is_default() && !self.options.prune;
         let mut guards = Vec::new();
         for (applying, object) in all {
             let cluster = &self.app.cluster;
+            if self.options.skip_protected && cluster.read(|state| prepared.skip(state, &object)) {
+                continue;
+            }
             let stored = cluster.read(|state| protection.stored_version(state, &object));
             if let Some((stored, reason)) = stored {
                 let (kind, key) = (stored.kind(), stored.key());
@@ -464,7 +507,8 @@ impl Bundle<'_> {
             let renamed: BTreeSet<_> = renames.iter().map(Rename::object).collect();
             for item in &mut prepared.items {
                 let changes = !matches!(item.result, Became::Unchanged | Became::Kept)
-                    || renamed.contains(&(item.kind.as_str(), item.key.as_str()));
+                    || item.skipped.is_none()
+                        && renamed.contains(&(item.kind.as_str(), item.key.as_str()));
                 item.sides = item
                     .kind
                     .parse()

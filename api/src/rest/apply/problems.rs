@@ -220,6 +220,9 @@ fn against(
     let mut findings: Vec<Finding> = checked
         .filter_map(|(index, problem)| Some(places.get(index)?.finding(problem)))
         .collect();
+    for object in &objects {
+        rehearsal.give_up_macs(object);
+    }
     for (it, object) in places.into_iter().zip(objects) {
         let (kind, key) = (object.kind(), object.key());
         let known = app.cluster.read(|state| state.object(kind, &key).cloned());

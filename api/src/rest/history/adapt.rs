@@ -1,11 +1,12 @@
 //! Turns an earlier version of an object into what is written now. Secrets, installs, purposes and what jobs have
 //! stored do not go back in time.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use muster_input::{PASSWORD_HASH, keep_nothing};
 use muster_storage::State;
 use muster_storage::model::{HIDDEN, LOCAL, Listed as _, Machine, Object, Param, Webhook};
+use muster_storage::state::take_over;
 use muster_types::{Code, Problem};
 use serde_json::Value;
 
@@ -47,7 +48,7 @@ pub fn adapt(
     }
     if let (Object::Machine(machine), Some(Object::Machine(present))) = (&mut object, present) {
         warnings.extend(keep_name(machine, present));
-        warnings.extend(keep_purposes(state, machine, present));
+        warnings.extend(state.keep_purposes(machine, present));
     }
     if let Some(present) = present {
         warnings.extend(keep_stored(&mut object, present, stored_by_jobs));
@@ -209,43 +210,6 @@ fn keep_stored(object: &mut Object, present: &Object, names: &BTreeSet<String>) 
             kept.join(", ")
         )
     })
-}
-
-/// A purpose that has begun or ended since stays so, with its labels and params.
-fn keep_purposes(state: &State, machine: &mut Machine, present: &Machine) -> Vec<String> {
-    let mut warnings = Vec::new();
-    for (name, purpose) in state
-        .declared()
-        .filter_map(|param| Some((&param.name, param.purpose.as_ref()?)))
-    {
-        if machine.params.get(name) == present.params.get(name) {
-            continue;
-        }
-        for param in purpose.params.iter().chain([name]) {
-            take_over(&mut machine.params, &present.params, param);
-        }
-        for label in &purpose.labels {
-            take_over(&mut machine.labels, &present.labels, label);
-        }
-        warnings.push(format!(
-            "param `{name}` and its labels stay as they are, because they say whether the machine is {}",
-            purpose.text
-        ));
-    }
-    warnings
-}
-
-/// Gives an entry its present value, or removes it if it has none. Returns whether that has changed it.
-fn take_over<V: Clone + PartialEq>(
-    values: &mut BTreeMap<String, V>,
-    present: &BTreeMap<String, V>,
-    name: &str,
-) -> bool {
-    let before = match present.get(name) {
-        Some(value) => values.insert(name.to_owned(), value.clone()),
-        None => values.remove(name),
-    };
-    before.as_ref() != present.get(name)
 }
 
 fn keep_default(param: &mut Param, present: Option<&Param>) -> Option<String> {

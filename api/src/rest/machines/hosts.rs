@@ -2,11 +2,13 @@
 
 use axum::Json;
 use axum::extract::State;
-use muster_render::template::readable_params;
+use muster_render::template::only_readable;
 use muster_site::query::{Condition, Field, Item, Order, Reader, Scan};
-use muster_storage::model::Object;
+use muster_storage::access::Rights;
+use muster_storage::model::{Machine, Object};
+use muster_storage::state::resolve;
 use muster_types::Problem;
-use muster_types::fields::{ADDRESSES6, CLAIM};
+use muster_types::fields::{ADDRESSES6, CLAIM, STATUS, STATUS_REASON};
 use muster_types::limits::{PAGE_DEFAULT, PAGE_MAX};
 use muster_types::machines::{HostsQuery, InventoryHost, LIST_HOSTS, PoolState};
 use muster_types::resource::Resource;
@@ -20,8 +22,18 @@ use crate::rest::objects::search::PAGE_OCTETS;
 use crate::rest::request::extract::Params;
 
 /// The fields that a search has too.
-const FIELDS: [&str; 9] = [
-    "name", "uuid", "address", ADDRESSES6, "macs", "profiles", "labels", "phase", CLAIM,
+const FIELDS: [&str; 11] = [
+    "name",
+    "uuid",
+    "address",
+    ADDRESSES6,
+    "macs",
+    "profiles",
+    "labels",
+    "phase",
+    CLAIM,
+    STATUS,
+    STATUS_REASON,
 ];
 
 pub fn bind(handlers: &mut Handlers) {
@@ -37,6 +49,36 @@ fn with_claim(host: InventoryHost, claim: &Value) -> InventoryHost {
         pool: text("pool").filter(|_| phase != Some(PoolState::Withdrawn)),
         holder: text("holder").filter(|_| phase == Some(PoolState::Held)),
         claim_phase: phase,
+        ..host
+    }
+}
+
+/// Adds the params that the reader may see, with and without those of a claim.
+fn with_params(
+    host: InventoryHost,
+    rights: &Rights,
+    state: &muster_storage::State,
+    machine: &Machine,
+) -> InventoryHost {
+    let of_site = resolve(Some(machine), |name| state.profile(name), state.declared());
+    let [params, site_params] = [state.params(Some(machine)), of_site].map(|all| {
+        let readable = only_readable(rights, machine, all).into_iter();
+        let public = readable.filter(|(name, _)| !state.is_secure(name));
+        Map::from_iter(
+            public
+                .filter_map(|(name, found)| Some((name.to_owned(), found.value.plain()?.clone()))),
+        )
+    });
+    let is_tenant = state
+        .claim_of(machine.uuid)
+        .is_some_and(|claim| claim.user.0 == rights.user());
+    let foreign = params
+        .iter()
+        .filter(|(name, value)| !is_tenant && site_params.get(*name) != Some(*value));
+    InventoryHost {
+        tenant_params: foreign.map(|(name, _)| name.clone()).collect(),
+        params: params.into(),
+        site_params: Some(site_params.into()),
         ..host
     }
 }
@@ -60,17 +102,10 @@ async fn list(
         let Object::Machine(machine) = &record.object else {
             return None;
         };
-        let params = readable_params(rights, state, machine).into_iter();
-        let params = params.filter(|(name, _)| !state.is_secure(name));
-        let params =
-            params.filter_map(|(name, it)| Some((name.to_owned(), it.value.plain()?.clone())));
         shown.retain(|_, value| !value.is_null());
         let claim = shown.remove(CLAIM).unwrap_or_default();
-        let host = InventoryHost {
-            params: Map::from_iter(params).into(),
-            ..serde_json::from_value(shown.into()).ok()?
-        };
-        Some(with_claim(host, &claim))
+        let host = with_claim(serde_json::from_value(shown.into()).ok()?, &claim);
+        Some(with_params(host, rights, state, machine))
     };
 
     let mut page =

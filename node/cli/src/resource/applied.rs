@@ -1,11 +1,12 @@
 //! What people see of an apply: the result for each object, and where others changed the same
 //! objects.
 
+use muster_model::ObjectKind;
 use muster_types::apply::{AppliedObject, Became};
 
-use crate::Error;
 use crate::output::{Printer, with_header};
 use crate::requests::Sent;
+use crate::{Error, confirm};
 
 /// Objects for which changes by others are printed; the rest is only counted.
 const OTHERS_MAX: usize = 50;
@@ -21,6 +22,21 @@ pub fn print(printer: Printer, items: Vec<Sent<AppliedObject>>) -> Result<(), Er
     printer.text(&with_header(&["KIND", "KEY", "RESULT"], rows))
 }
 
+/// Fails if `--skip-protected` has left out machines.
+pub fn check_none_skipped(items: &[Sent<AppliedObject>]) -> Result<(), Error> {
+    let skipped = items
+        .iter()
+        .filter(|item| item.skipped == Some(true) && item.kind == ObjectKind::Machine.singular());
+    let names = Vec::from_iter(skipped.map(|item| item.key.clone()));
+    if names.is_empty() {
+        return Ok(());
+    }
+    Err(Error::Skipped(format!(
+        "skipped because of `protect_in_use`: {}; apply again when the machines are no longer in use, or add --override-in-use",
+        confirm::some_of(&names)
+    )))
+}
+
 /// The result for one object, in words.
 fn result(item: &AppliedObject) -> String {
     match &item.result {
@@ -33,6 +49,9 @@ fn result(item: &AppliedObject) -> String {
                 [] => changed,
                 names => format!("{changed}; no longer in the file: {}", names.join(", ")),
             }
+        }
+        Became::Kept if item.skipped == Some(true) => {
+            format!("skipped: {}", item.reason.as_deref().unwrap_or("-"))
         }
         Became::Kept => format!("kept: {}", item.reason.as_deref().unwrap_or("-")),
         // A node of 0.2.0 says only whether the object is new.

@@ -8,7 +8,7 @@ use muster_client::{Call, Error as ClientError};
 use muster_model::{BIOS_PARAM, HIDDEN, SetName};
 use muster_types::apply::{APPLY, APPLY_SET, Applied, AppliedObject, Became, Bundle, Pruning};
 use muster_types::fields::PARTIAL;
-use muster_types::headers::{EXPORT_HEADER, FILES_HEADER, Files};
+use muster_types::headers::{EXPORT_HEADER, FILES_HEADER, Files, ORIGINS_HEADER};
 use muster_types::limits::{BUNDLE_OBJECTS_MAX, DELETIONS_DEFAULT};
 use muster_types::objects::GET_OBJECT;
 use muster_types::writes::{ObjectKey, ProblemBody};
@@ -43,6 +43,9 @@ pub struct SiteOptions {
     /// Delete the objects that the set had and the files no longer have. Machines that are in use stay.
     #[arg(long)]
     prune: bool,
+    /// Leave out the machines whose change `protect_in_use` refuses, and what depends on it. An apply then exits with 8.
+    #[arg(long)]
+    skip_protected: bool,
     /// Take the secrets and files that an export leaves out from this file.
     #[arg(long, value_name = "FILE")]
     secrets: Option<PathBuf>,
@@ -58,6 +61,9 @@ pub struct ApplyOptions {
     /// Do not ask on a terminal, and prune even more than ten objects.
     #[arg(short, long)]
     yes: bool,
+    /// Whether this is the dry run of `diff`, which also shows what `protect_in_use` refuses.
+    #[arg(skip)]
+    is_diff: bool,
 }
 
 /// `muster apply`: writes the objects, and prints the results or the errors.
@@ -67,13 +73,14 @@ pub async fn apply_bundle(context: &Context, options: &ApplyOptions) -> Result<(
         .iter()
         .filter(|item| item.result == Became::Deleted)
         .count();
+    let verdict = applied::check_none_skipped(&items);
     applied::print(context.printer, items)?;
     if deletions > DELETIONS_DEFAULT && !options.yes {
         eprintln!("muster: to delete these {deletions} objects, the apply will need --yes");
     }
     options.mode.remind();
     match missing.is_empty() {
-        true => Ok(()),
+        true => verdict,
         false => Err(Error::PartlyDone(files::lines(&missing))),
     }
 }
@@ -88,6 +95,7 @@ pub async fn compare(
         site,
         mode: Mode { dry_run: true },
         yes: false,
+        is_diff: true,
     };
     let (mut items, missing) = options.read_and_send(context).await?;
     let kept = items.iter().filter(|item| item.result == Became::Kept);
@@ -156,9 +164,15 @@ impl ApplyOptions {
             file,
             set: None,
             prune: false,
+            skip_protected: false,
             secrets: None,
         };
-        Self { site, mode, yes }
+        Self {
+            site,
+            mode,
+            yes,
+            is_diff: false,
+        }
     }
 
     /// The result for each object, and a line for each file that the cluster lacks.
@@ -221,8 +235,7 @@ impl ApplyOptions {
         self.check_passwords_stay(context, written).await?;
         let said = self.ask_first(context, written).await?;
         let (answer, json) = loop {
-            let call = self.call(allowed, written);
-            match context.client.ask_with_json(call).await {
+            match self.ask(context, allowed, written).await {
                 Err(ClientError::Problem { code, body, .. }) if code == "too_many_deletions" => {
                     allowed = confirm_deletions(&read(&body)?)?;
                 }
@@ -240,6 +253,28 @@ impl ApplyOptions {
         }
         said.tell_rest(&answer.told);
         Sent::all(items(json))
+    }
+
+    /// Sends the objects. For a diff, a refusal by `protect_in_use` is only a warning.
+    async fn ask(
+        &self,
+        context: &Context,
+        deletions: usize,
+        written: &Written,
+    ) -> Result<(Applied, Value), ClientError> {
+        let call = || self.call(deletions, written);
+        match context.client.ask_with_json(call()).await {
+            Err(ClientError::Problem { code, .. }) if self.is_diff && code == "protected" => {
+                eprintln!(
+                    "muster: warning: `protect_in_use` would refuse this apply; see --skip-protected and --override-in-use"
+                );
+                context
+                    .client
+                    .ask_with_json(call().query("override_in_use", "*"))
+                    .await
+            }
+            answer => answer,
+        }
     }
 
     /// A node of 0.6.0 would store the placeholder of a BIOS password, or that in a proxy without a scheme, as
@@ -293,15 +328,15 @@ impl ApplyOptions {
         let set = self.site.set.clone().unwrap_or_default();
         let of_set = Call::to(&APPLY_SET, &[&set.to_string()]).newer();
         let call = match (self.site.prune, set.is_default()) {
-            (true, _) => of_set
-                .with(&Pruning {
-                    prune: true,
-                    max_deletions: Some(deletions),
-                })
-                .patience(PRUNE_WAIT),
+            (true, _) => of_set.patience(PRUNE_WAIT),
             (false, false) => of_set,
             (false, true) => Call::to(&APPLY, &[]).cast(),
         };
+        let call = call.with(&Pruning {
+            prune: self.site.prune,
+            max_deletions: self.site.prune.then_some(deletions),
+            skip_protected: self.site.skip_protected,
+        });
         let may_be_large =
             objects > FEW_OBJECTS || self.site.prune && (self.yes || self.mode.dry_run);
         let call = if may_be_large {
@@ -316,6 +351,7 @@ impl ApplyOptions {
         };
         let call = call
             .header(FILES_HEADER, Files::header(&written.file_names()))
+            .header(ORIGINS_HEADER, Files::header(&written.origins()))
             .body(&Bundle(written.objects.iter().map(guarded).collect()));
         self.mode.of(forced(call, self.site.file.force))
     }

@@ -10,11 +10,14 @@ pub use muster_input::yaml::document;
 use muster_input::{PASSWORD_HASH, secrets};
 use muster_model::{Command, HIDDEN, LOCAL, ObjectKind, Role, User};
 use muster_types::access::WHOAMI;
-use muster_types::fields::{ADDED, BOOTENV_BY_JOB, CLAIM, INSTALL, LOCKED, OWNED_BY, PARTIAL};
+use muster_types::fields::{
+    ADDED, BOOTENV_BY_JOB, CLAIM, INSTALL, LOCKED, MAINTENANCE, OWNED_BY, PARTIAL, RETIRED,
+};
 use serde_json::{Map, Value, json};
 
 use super::omissions::Omissions;
 use super::search;
+use crate::files::EXPORT_COMMENT;
 use crate::requests::{list_of, pages};
 use crate::{Context, Error, compat};
 
@@ -50,6 +53,7 @@ impl Export {
                 }
                 machines if kind == ObjectKind::Machine => {
                     export.add(kind, without_bootenvs_of_jobs(context, machines?).await?);
+                    export.omissions.count_marks(&out_of_service(context).await);
                 }
                 objects => export.add(kind, objects?),
             }
@@ -135,6 +139,7 @@ pub async fn export(context: &Context, dir: Option<&Path>) -> Result<(), Error> 
         if context.printer.is_json() {
             return context.printer.object(&json!(all));
         }
+        context.printer.text(&format!("{EXPORT_COMMENT}\n"))?;
         let mut texts = files.iter().map(|(_, text)| text);
         return texts.try_for_each(|text| context.printer.text(text));
     };
@@ -153,6 +158,14 @@ pub async fn export(context: &Context, dir: Option<&Path>) -> Result<(), Error> 
         all.len(),
         dir.display()
     ))
+}
+
+/// The machines that are in maintenance or retired. They are only counted, so the export goes on if the node does not know
+/// these fields, or the user may not read them.
+async fn out_of_service(context: &Context) -> Vec<Value> {
+    let call = search("machines", Some(&format!("{MAINTENANCE} or {RETIRED}")));
+    let call = call.query("fields", format!("name,{MAINTENANCE},{RETIRED}"));
+    pages(context, call, None).await.unwrap_or_default()
 }
 
 /// Sets the bootenv to `local` where a step of a job has set it, as for an install.

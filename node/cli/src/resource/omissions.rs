@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use muster_input::secrets;
 use muster_model::{HIDDEN, ObjectKind, User};
-use muster_types::fields::{CLAIM, LOCKED, PARTIAL};
+use muster_types::fields::{CLAIM, LOCKED, MAINTENANCE, PARTIAL, RETIRED};
 use serde_json::{Map, Value};
 
 /// What an export has met and not written.
@@ -19,6 +19,8 @@ pub struct Omissions {
     with_secrets: usize,
     artifacts: usize,
     locks: usize,
+    in_maintenance: usize,
+    retired: usize,
     sso_users: usize,
     partial: usize,
 }
@@ -33,6 +35,14 @@ impl Omissions {
         self.artifacts += usize::from(kind == ObjectKind::Artifact);
         let name = object["name"].as_str().unwrap_or_default();
         self.sso_users += usize::from(kind == ObjectKind::User && name.starts_with(User::PERSON));
+    }
+
+    /// Counts the maintenance and retirement marks of machines.
+    pub fn count_marks(&mut self, machines: &[Value]) {
+        for machine in machines {
+            self.in_maintenance += usize::from(machine[MAINTENANCE].is_object());
+            self.retired += usize::from(machine[RETIRED].is_object());
+        }
     }
 
     /// Counts what an exported object lacks.
@@ -71,8 +81,12 @@ impl Omissions {
                 counted(*count, "member")
             ));
         }
-        if self.locks > 0 {
-            lines.push(counted(self.locks, "lock"));
+        for (count, noun) in [
+            (self.locks, "lock"),
+            (self.in_maintenance, "maintenance mark"),
+            (self.retired, "retirement mark"),
+        ] {
+            lines.extend((count > 0).then(|| counted(count, noun)));
         }
         if self.sso_users > 0 {
             let users = counted(self.sso_users, "SSO user");

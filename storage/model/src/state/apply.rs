@@ -5,6 +5,7 @@ use std::sync::Arc;
 use uuid::Uuid;
 
 use super::budgets::Budget;
+use super::objects::mac_swaps::last_versions;
 use super::row::{Row, RowKey};
 use super::table::{Context, State};
 use crate::command::{Command, Effect, Entry, Outcome, Proposal, Rejection};
@@ -260,6 +261,7 @@ impl State {
                 ),
             });
         }
+        let machines = last_versions(commands);
         let effects = commands.iter().map(|command| match command {
             Command::Many(_) => Err(Rejection::Invalid {
                 field: "commands".into(),
@@ -270,6 +272,7 @@ impl State {
                 problem: "a bundle must not contain a rename".into(),
             }),
             single => {
+                self.free_swapped_macs(context, single, &machines)?;
                 let result = self.execute(context, single);
                 result.map_err(|rejection| self.in_bundle(single, rejection))
             }

@@ -50,4 +50,4 @@ pub use objects::params::{GLOBAL, Kept, Owner, ParamValue, resolve, value_in};
 pub use power::PAUSED;
 pub use row::{Digest, Row, RowKey, RowWrite};
 pub use table::{ClusterIdentity, EVENTS_MAX, EVENTS_OCTETS_MAX, Gone, Meta, State};
-pub use uses::{Harm, MachineUse, PendingAction, Risk};
+pub use uses::{Harm, MachineUse, PendingAction, Risk, take_over};

@@ -1,9 +1,11 @@
 //! Who uses a machine (invariant 19). `risks` says which uses a command would harm, and `restored` what a restore
 //! leaves in doubt.
 
+mod earlier_versions;
 mod restored;
 mod risks;
 
+pub use earlier_versions::take_over;
 pub use restored::PendingAction;
 pub use risks::{Harm, Risk};
 

@@ -9,11 +9,12 @@ use muster_site::prepare::{Digests, became};
 use muster_site::query::{Condition, Item, Order, Scan};
 use muster_site::visible;
 use muster_storage::access::Rights;
+use muster_storage::command::LifecycleCommand;
 use muster_storage::model::{
     Applied, LeaseState, Listed as _, Machine, Object, ObjectKind, SetName, Subnet, Subnet6, Task,
 };
 use muster_storage::state::DryRunState;
-use muster_storage::{Command, Rejection, State};
+use muster_storage::{Command, Feature, Rejection, State};
 use muster_types::apply::{AppliedObject, Became};
 use muster_types::resource::Resource;
 use muster_types::values::to_json;
@@ -100,7 +101,7 @@ impl<'a> Pruning<'a> {
             rights,
             &Command::Many(deletions.chain(leavings).collect()),
         )?;
-        let mut in_use = in_use(app, &own, &prepared.objects).await?;
+        let mut in_use = in_use(app, &own, prepared).await?;
         if !visible::site(rights) {
             // The reasons tell of leases.
             in_use
@@ -138,7 +139,7 @@ impl<'a> Pruning<'a> {
                 ),
             };
             if let Some(reason) = in_use.remove(&(kind, key.clone())) {
-                pruning.prepared.items.push(kept(kind, key, reason));
+                pruning.keep_in_use(kind, key, reason);
             } else if !goes_first || pruning.delete(kind, &key).is_err() {
                 later.push((kind, key));
             }
@@ -174,6 +175,23 @@ impl<'a> Pruning<'a> {
 
     fn problem(&self, rejection: Rejection) -> Problem {
         rejected::problem(self.caller.rights(), self.copy.state(), rejection)
+    }
+
+    /// Keeps an object that is in use. A machine is marked once, so that no claim gets it.
+    fn keep_in_use(&mut self, kind: ObjectKind, key: String, reason: String) {
+        let state = self.copy.state();
+        if kind == ObjectKind::Machine
+            && state.supports(Feature::Lifecycle)
+            && state
+                .applied(kind, &key, self.set)
+                .is_some_and(|applied| !applied.is_pruned)
+        {
+            let (name, set) = (key.clone(), self.set.clone());
+            self.prepared
+                .writes
+                .push(LifecycleCommand::KeepPruned { name, set }.into());
+        }
+        self.prepared.items.push(kept(kind, key, reason));
     }
 
     fn delete(&mut self, kind: ObjectKind, key: &str) -> Result<(), Rejection> {
@@ -266,12 +284,13 @@ fn why_shared(state: &State, applied: &Applied) -> Option<String> {
 }
 
 /// Those of these objects that are in use, with the reason: machines, their reservations, their subnets unless
-/// a new subnet takes over, and [`others_in_use`].
+/// a new subnet takes over, and [`others_in_use`]. A skipped machine keeps its reservations and subnets too.
 async fn in_use(
     app: &App,
     objects: &BTreeSet<Key>,
-    written: &[Object],
+    prepared: &Prepared,
 ) -> Result<BTreeMap<Key, String>, Problem> {
+    let written = &prepared.objects;
     let new_subnets: Vec<&Subnet> = written.iter().filter_map(Subnet::of).collect();
     let mut by_id = BTreeMap::new();
     let (mut found, mut cards) = (BTreeMap::new(), BTreeMap::new());
@@ -324,7 +343,9 @@ async fn in_use(
     app.cluster.read(|state| {
         for machine in found
             .keys()
-            .filter_map(|(_, name)| state.get::<Machine>(name))
+            .map(|(_, name)| name)
+            .chain(prepared.skipped.reasons.keys())
+            .filter_map(|name| state.get::<Machine>(name))
         {
             let reason = format!("machine `{}` stays and needs it", machine.name);
             let reserved = state

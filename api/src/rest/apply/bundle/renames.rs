@@ -129,6 +129,8 @@ struct Renaming<'a> {
     warnings: Vec<String>,
     /// Why a machine is not renamed, by the same name.
     refusals: BTreeMap<&'a str, Warning>,
+    /// The kinds and keys of those among them that `skip_protected` reports.
+    skipped: BTreeSet<(&'a str, &'a str)>,
 }
 
 impl<'a> Renaming<'a> {
@@ -151,6 +153,9 @@ impl<'a> Renaming<'a> {
         if self.names.contains_key(&*rename.current) {
             // If the old name is taken by now, the machine keeps its spare name until the next apply.
             let _ = self.write(rename, &rename.current).await;
+        }
+        if problem.code == Code::Protected && self.bundle.options.skip_protected {
+            self.skipped.insert(rename.object());
         }
         let refusal = Warning {
             kind: ObjectKind::Machine,
@@ -204,7 +209,7 @@ impl<'a> Renaming<'a> {
             set: self.bundle.set.clone(),
             options: Pruning::default(),
             force: self.bundle.force,
-            files: self.bundle.files.clone(),
+            sources: self.bundle.sources.clone(),
             sent: sent.collect(),
         };
         Ok(bundle.apply_with_retries(&[]).await?.revision)
@@ -228,23 +233,35 @@ fn check_renamable(state: &State, set: &SetName, old: &str, new: &str) -> Result
 }
 
 /// Renames the machines after their bundle is written, and says so in its answer. What fails now is only a warning.
-pub async fn finish(bundle: &Bundle<'_>, renames: &[Rename], answer: &mut Applied) {
+pub async fn finish(bundle: &Bundle<'_>, mut renames: Vec<Rename>, answer: &mut Applied) {
+    let skipped = answer.items.iter().filter(|item| item.skipped.is_some());
+    let skipped = BTreeSet::from_iter(skipped.map(|item| (item.kind.as_str(), item.key.as_str())));
+    renames.retain(|rename| !skipped.contains(&rename.object()));
     let mut renaming = Renaming {
         bundle,
         names: BTreeMap::new(),
         warnings: Vec::new(),
         refusals: BTreeMap::new(),
+        skipped: BTreeSet::new(),
     };
-    for step in in_order(renames) {
+    for step in in_order(&renames) {
         renaming.run(step).await;
     }
     if !renaming.names.is_empty() && bundle.caller.dry_run.is_none() {
-        match renaming.join_set(renames).await {
+        match renaming.join_set(&renames).await {
             Ok(revision) => answer.revision = revision,
             Err(problem) => renaming.warnings.push(format!(
                 "the renamed machines are in no set until you apply the files again: {}",
                 problem.detail
             )),
+        }
+    }
+    for item in &mut answer.items {
+        if renaming
+            .skipped
+            .contains(&(item.kind.as_str(), item.key.as_str()))
+        {
+            item.skipped = Some(true);
         }
     }
     show_names(answer, &renaming.names);

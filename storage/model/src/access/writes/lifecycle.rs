@@ -16,8 +16,9 @@ impl Check<'_> {
         match command {
             LifecycleCommand::Maintenance { machine, .. } => writes(*machine, "maintenance"),
             LifecycleCommand::Retirement { machine, .. } => writes(*machine, "retired"),
+            // It stands in for a deletion, so a prune needs no further permission.
             LifecycleCommand::KeepPruned { name, .. } => self
-                .stored(Verb::Write, ObjectKind::Machine, name)
+                .stored(Verb::Delete, ObjectKind::Machine, name)
                 .map(drop),
             LifecycleCommand::PurgeSecrets { machine, revision } => {
                 match self.state.deleted_machine(*machine, *revision) {
