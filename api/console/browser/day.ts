@@ -12,6 +12,7 @@ const PARTS: Record<string, () => Promise<{ chapters: Chapter[] }>> = {
   why: () => import('./day/why'),
   forms: () => import('./day/forms'),
   claims: () => import('./day/claims'),
+  lifecycle: () => import('./day/lifecycle'),
   hardware: () => import('./day/hardware'),
   marks: () => import('./day/marks'),
   'first-hour': () => import('./day/first-hour'),

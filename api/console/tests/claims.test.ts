@@ -1,9 +1,12 @@
 // How machines are found by their pools and holders, and who sees the buttons for claims.
 
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
+import { listedDetail } from '../src/pages/machines/columns';
 import { filtered } from '../src/site/filter';
-import { detailOf, stateOf, type Machine } from '../src/site/machine';
+import type { Machine } from '../src/site/machine';
 import { allows } from '../src/site/rights';
+
+vi.mock('../src/pages/pools/columns', () => ({ CLAIMS: [] }));
 
 const machine = (name: string, claim?: object) => ({ name, uuid: name, bootenv: 'local', claim }) as Machine;
 
@@ -44,7 +47,7 @@ test('a rule for all kinds changes no pool, unless it is `admin`', () => {
 test('a machine in use is not shown as idle, and a free machine of a pool is', () => {
   const pooled = { ...machine('m1', { pool: 'lab', phase: 'free' }), in_use: ['offered in pool `lab`'] };
   const member = { ...pooled, in_use: [...pooled.in_use, 'a member of `prod`'] };
-  expect(stateOf(pooled)).toBe('idle');
-  expect(stateOf(member)).toBe('used');
-  expect(detailOf(member).text).toBe('a member of prod');
+  expect(filtered([pooled, member], 'is:idle')).toEqual([pooled]);
+  expect(filtered([pooled, member], 'is:used')).toEqual([member]);
+  expect(listedDetail(member)).toBe('a member of prod');
 });

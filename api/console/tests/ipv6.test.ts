@@ -5,7 +5,7 @@ import { pageFor } from '../src/pages/site/advice';
 import type { Finding } from '../src/pages/site/needs';
 import { filtered } from '../src/site/filter';
 import { address6Of } from '../src/site/ipv6';
-import { stateOf, stepDetail, type Machine, type Step } from '../src/site/machine';
+import { detailOf, stepDetail, type Machine, type Step } from '../src/site/machine';
 import { allows } from '../src/site/rights';
 import { causesOf, type Card } from '../src/site/why';
 
@@ -48,8 +48,8 @@ test('a machine is found by its IPv6 address however that is written, and by its
 });
 
 test('an address that the running OS takes does not begin an install', () => {
-  expect(stateOf(ordered(step('bound')))).toBe('ordered');
-  expect(stateOf(ordered(step('offered'), step('bound')))).toBe('installing');
+  expect(detailOf(ordered(step('bound'))).text).toBe('');
+  expect(detailOf(ordered(step('offered'), step('bound'))).text).toBe('last step: address');
   expect(stepDetail(step('bound'))).toBe(ADDRESS);
 });
 
@@ -94,7 +94,7 @@ test('a node that does not know IPv6 subnets is asked for the other events', asy
     if (kinds.includes('subnet6')) throw new Refusal({ status: 400, detail: 'not a kind of event' });
     return kinds;
   };
-  expect(await withKnownKinds('subnet,subnet6,zone', older)).toBe('subnet,zone');
+  expect(await withKnownKinds('subnet,subnet6,zone,lifecycle', older)).toBe('subnet,zone');
   expect(await withKnownKinds('subnet,subnet6', async (kinds) => kinds)).toBe('subnet,subnet6');
 });
 

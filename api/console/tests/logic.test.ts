@@ -74,7 +74,7 @@ test('labels are read from lines, side by side and in quotes', () => {
 test('a stall before a new order does not make the machine late', () => {
   const steps = [step('script', 1), step('stalled', 900)];
   const ordered = (secs: number) => machine('m', { steps, install: { phase: 'armed', ordered_at: at(secs) } });
-  expect([stateOf(ordered(0)), stateOf(ordered(1000))]).toEqual(['late', 'ordered']);
+  expect([stateOf(ordered(0)), stateOf(ordered(1000))]).toEqual(['late', 'pending']);
 });
 
 test('a lane has the last attempt of an install, and not the boot from the disk after it', () => {

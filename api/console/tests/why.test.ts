@@ -77,7 +77,7 @@ test('a held machine says why', () => {
   expect(told(held, [], { target: 'hold', reason: 'no medium' })).toEqual(['no medium']);
   const tooLong: Plan = { target: 'install', kernel_args_held_by: { grub: 'too long' } };
   expect([told(held, [], tooLong), told(ordered(), [], tooLong)]).toEqual([['too long'], []]);
-  expect(stateOf(ordered(step('script', 5, 'hold'), step('script', 15, 'debian')))).toBe('installing');
+  expect(stateOf(ordered(step('script', 5, 'hold'), step('script', 15, 'debian')))).toBe('pending');
 });
 
 test('the code of a reason chooses the remedy, and its text does not', () => {
@@ -96,8 +96,8 @@ test('a machine whose plan is fine says why it was told to wait', () => {
 
 test('an address from the router is no boot, and a script with a reason is a wait', () => {
   const address = { ...step('bound', 9), proxy: true };
-  expect(stateOf(ordered(address))).toBe('ordered');
-  expect(stateOf(ordered({ ...step('offered', 8), proxy: true }, address))).toBe('installing');
+  expect(detailOf(ordered(address)).text).toBe('');
+  expect(detailOf(ordered({ ...step('offered', 8), proxy: true }, address)).text).toBe('last step: address');
   expect(stateOf(ordered({ ...step('script', 5, 'debian'), why: 'a template fails' }, address))).toBe('held');
 });
 
@@ -109,7 +109,7 @@ test('only an install that has succeeded gives a machine its OS', () => {
 test('a filter names a state by its word or by its key', () => {
   const all = [ordered(), machine({ bootenv: 'hold' }), machine()];
   const found = ['is:pending', 'is:ordered', 'is:waiting', 'is:held'].map((text) => filtered(all, text).map(stateOf));
-  expect(found).toEqual([['ordered'], ['ordered'], ['held'], ['held']]);
+  expect(found).toEqual([['pending'], ['pending'], ['held'], ['held']]);
 });
 
 test('the title of a cause has the word of the state', () => {
@@ -118,7 +118,7 @@ test('the title of a cause has the word of the state', () => {
   expect(all.map((it) => [stateOf(it), causesOf(it, [], plan, START)[0]?.title])).toEqual([
     ['broken', 'It is broken'],
     ['held', 'It is waiting'],
-    ['ordered', 'It cannot boot'],
+    ['pending', 'It cannot boot'],
   ]);
 });
 

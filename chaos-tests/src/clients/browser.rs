@@ -83,6 +83,10 @@ impl Wishes<'_> {
                 self.racks()?
                     .boot(&[Client::numbered(8, number.parse()?)])?,
             ),
+            ["install", number] => {
+                let client = Client::numbered(8, number.parse()?);
+                self.racks()?.install(client)?;
+            }
             ["kill", name] => drop(self.node(name)?.kill()?),
             ["pause", name] => self.node(name)?.freeze()?,
             ["cut", name] => self.cuts.push(network::cut(self.node(name)?.host())?),

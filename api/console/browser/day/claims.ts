@@ -52,7 +52,7 @@ async function lendsAMachineAndGetsItBack(tab: Tab) {
   await tab.isAccessible();
   assert.equal(await tab.page.getByRole('button', { name: 'Withdraw…' }).count(), 0);
   await tab.press('Release…');
-  await tab.confirms('Release', 'gives back lent-2', 'muster machines release lent-2');
+  await tab.confirms('Release', 'gives back lent-2', 'what is on its disk', 'muster machines release lent-2');
   await tab.sees('Being released');
   await (await nextScript()).ends('the disk is busy\n', 'exit code 1');
   await tab.sees('Release failed');
@@ -132,7 +132,23 @@ async function extendsAndTransfersAClaim(tab: Tab) {
   await tab.sees('Its user is successor');
 }
 
+async function rebuildsAClaimedMachine(tab: Tab) {
+  await prepare('kept', ['kept-1']);
+  await api('POST', '/pooled/offer', { pool: 'kept', machines: ['kept-1'] });
+  await api('POST', '/claims', { pool: 'kept', holder: 'shop' });
+  await tab.go('/console/machines/kept-1');
+  await tab.press('Rebuild…');
+  await tab.page.getByRole('dialog').getByRole('combobox').selectOption('lab-install');
+  await tab.isAccessible();
+  await tab.press('Review…');
+  await tab.confirms('Rebuild', 'erases the OS disk', 'muster machines rebuild kept-1 --pool kept --holder shop');
+  await tab.page.getByRole('status', { name: 'State' }).getByText('Pending').waitFor();
+  await tab.sees('Claimed by shop');
+  await api('DELETE', '/machines/kept-1/install');
+}
+
 export const chapters = [
+  rebuildsAClaimedMachine,
   extendsAndTransfersAClaim,
   lendsAMachineAndGetsItBack,
   releasesOnlyForTheHolderOfTheReview,

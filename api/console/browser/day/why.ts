@@ -67,7 +67,7 @@ async function learnsWhyMachinesAreHeld(tab: Tab) {
   await tab.press('Choose what it boots…');
   await tab.press('Review…');
   await tab.confirms('Save', 'muster machines boot why-held --bootenv local');
-  await isIn(tab, 'Idle');
+  await isIn(tab, 'Unknown');
 }
 
 async function followsAMachineThroughAJob(tab: Tab) {
@@ -86,7 +86,7 @@ async function followsAMachineThroughAJob(tab: Tab) {
   await tab.sees('fan stands still');
   await tab.isAccessible();
   await api('POST', `/jobs/${id}/steer`, { action: 'cancel' });
-  await isIn(tab, 'Idle');
+  await isIn(tab, 'Unknown');
 }
 
 async function namesAControllerAndBootsRescue(tab: Tab) {

@@ -1,17 +1,33 @@
-// Lets the page go on at a node of 0.5.0, which does not know IPv6 subnets.
+// Lets the page go on at an older node: 0.6.0 does not know the lifecycle of machines, nor 0.5.0 IPv6 subnets.
 
 import { problemOf, readAll } from './request';
 import type { Schema } from './types';
 
-/** Asks for events of these kinds. If the node refuses the list, asks again without the kind that it may not know. */
+/** The kinds of events that a node may not know, the newest first. */
+const NEW_KINDS = ['lifecycle', 'subnet6'];
+
+/** Asks for events of these kinds. As long as the node refuses the list, asks again without the newest kind. */
 export async function withKnownKinds<T>(kinds: string, ask: (kinds: string) => Promise<T>): Promise<T> {
-  const older = kinds.split(',').filter((kind) => kind !== 'subnet6');
+  const asked = kinds.split(',');
+  const newest = NEW_KINDS.find((kind) => asked.includes(kind));
   try {
     return await ask(kinds);
   } catch (error) {
-    if (problemOf(error).status !== 400 || older.join() === kinds) throw error;
-    return ask(older.join());
+    if (problemOf(error).status !== 400 || !newest) throw error;
+    return withKnownKinds(asked.filter((kind) => kind !== newest).join(), ask);
   }
+}
+
+/** Searches with the first of these lists of fields that the node knows and the role may read, or else for whole machines. */
+export async function searchMachines<T>(where: string | undefined, choices: string[][]) {
+  for (const fields of choices) {
+    try {
+      return await readAll<T>('/search/machines', { where, fields: fields.join() });
+    } catch (error) {
+      if (![400, 403].includes(problemOf(error).status ?? 0)) throw error;
+    }
+  }
+  return readAll<T>('/search/machines', { where });
 }
 
 /** Whether a list has failed only because the node does not know its kind. */

@@ -33,7 +33,7 @@
     // Who deletes many wants to read their names, and not all their fields.
     if (kind === 'machine' && result === 'deleted' && changes.length > 2)
       return { name: key, what: 'machine to be deleted', sides: [] };
-    const isOfMachine = kind === 'install' || kind === 'lock';
+    const isOfMachine = kind === 'install' || kind === 'lock' || kind === 'lifecycle';
     const left = isOfMachine ? UNCHOSEN : result === 'created' ? ['uuid'] : [];
     const chosen = (fields?: Fields | null) =>
       fields && Object.fromEntries(Object.entries(fields).filter(([name]) => !left.includes(name)));

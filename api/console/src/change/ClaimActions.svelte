@@ -5,6 +5,7 @@
   import { session } from '../site/session.svelte';
   import ClaimDialog from './ClaimDialog.svelte';
   import { release, withdraw } from './claims';
+  import { sparing } from './maintenance';
   import OfferDialog from './OfferDialog.svelte';
   import { propose } from './plan.svelte';
   import PooledActions from './PooledActions.svelte';
@@ -18,7 +19,8 @@
   const unlocked = $derived(machines.filter((it) => !it.locked));
   const outside = $derived(unlocked.filter((it) => !poolOf(it.claim)).map((it) => it.name));
   const withdrawable = $derived(machines.flatMap(pooledOf).filter((it) => it.phase !== 'held' && may('write', it)));
-  const free = $derived(unlocked.flatMap(pooledOf).filter((it) => it.phase === 'free' && may('claim', it)));
+  const inService = $derived(unlocked.filter((machine) => !machine.maintenance && !machine.retired));
+  const free = $derived(inService.flatMap(pooledOf).filter((it) => it.phase === 'free' && may('claim', it)));
   const releasable = $derived(unlocked.flatMap(pooledOf).filter((it) => isReleasable(it) && mayRelease(it)));
   // A claim is from one pool.
   const pool = $derived(free.every((it) => it.pool === free[0]?.pool) ? free[0]?.pool : undefined);
@@ -31,8 +33,10 @@
   <button onclick={() => (offering = outside)}>Offer…</button>
 {/if}
 {#if pool}<button onclick={() => (claiming = { pool, names: namesOf(free) })}>Claim…</button>{/if}
-<PooledActions items={machines.flatMap(pooledOf)} />
-{#if releasable.length}<button onclick={() => propose(release(namesOf(releasable)))}>Release…</button>{/if}
+<PooledActions items={machines.flatMap(pooledOf)} chosen={machines.length} />
+{#if releasable.length}<button onclick={() => propose(sparing(namesOf(releasable), release, machines.length))}
+    >Release…</button
+  >{/if}
 {#if withdrawable.length}<button onclick={() => propose(withdraw(namesOf(withdrawable)))}>Withdraw…</button>{/if}
 
 {#if offering}<OfferDialog names={offering} onclose={() => (offering = undefined)} />{/if}

@@ -11,10 +11,12 @@
   import ClaimActions from './ClaimActions.svelte';
   import { labelsOf } from './labels';
   import * as plans from './machines';
+  import { sparing } from './maintenance';
   import { propose, review } from './plan.svelte';
   import PowerDialog from './PowerDialog.svelte';
   import ProfileDialog from './ProfileDialog.svelte';
   import RunDialog from './RunDialog.svelte';
+  import ServiceActions from './ServiceActions.svelte';
 
   const { machines }: { machines: Machine[] } = $props();
   const names = (verb: Verb, fits: (it: Machine) => unknown) =>
@@ -44,7 +46,11 @@
     }
   }
 
-  const lock = () => propose({ ...plans.lock(unlocked, text), after: () => (asked = undefined) });
+  const lock = () =>
+    propose({
+      ...sparing(unlocked, (others) => plans.lock(others, text), all.length),
+      after: () => (asked = undefined),
+    });
   const ask = (what: typeof asked) => ([asked, text, mistake] = [what, '', '']);
   const install = () => goToInstall(all, review.choice?.().outside);
 </script>
@@ -59,7 +65,8 @@
   {#if session.may('read', 'profiles')}<button onclick={() => ask('Profile')}>Profile…</button>{/if}
   <button onclick={() => ask('Lock')}>Lock…</button>
 {/if}
-{#if locked.length}<button onclick={() => propose(plans.unlock(locked))}>Unlock…</button>{/if}
+{#if locked.length}<button onclick={() => propose(sparing(locked, plans.unlock, all.length))}>Unlock…</button>{/if}
+<ServiceActions {machines} />
 <ClaimActions {machines} />
 
 {#if asked === 'Power'}

@@ -4,6 +4,7 @@
   import Dialog from '../parts/Dialog.svelte';
   import { query } from '../site/query.svelte';
   import { offer } from './claims';
+  import { sparing } from './maintenance';
   import { propose } from './plan.svelte';
 
   const { names, onclose }: { names: string[]; onclose: () => void } = $props();
@@ -12,7 +13,11 @@
   let pool = $state('');
 </script>
 
-<Dialog title="Offer" {onclose} onsubmit={() => propose({ ...offer(names, pool.trim()), after: onclose })}>
+<Dialog
+  title="Offer"
+  {onclose}
+  onsubmit={() => propose({ ...sparing(names, (others) => offer(others, pool.trim())), after: onclose })}
+>
   <label class="field">
     <span>Pool</span>
     <input bind:value={pool} list={id} required autocomplete="off" spellcheck="false" placeholder="lab" />

@@ -1,13 +1,16 @@
-<!-- The buttons that extend or transfer one claim, and that offer machines again which are set aside. -->
+<!-- The buttons that extend, rebuild or transfer one claim, and that offer machines again which are set aside. -->
 <script lang="ts">
-  import { onlyClaim, type Pooled } from '../site/claims';
+  import { holderOf, onlyClaim, type Pooled } from '../site/claims';
   import { session } from '../site/session.svelte';
   import { offer } from './claims';
   import ExtendDialog from './ExtendDialog.svelte';
+  import { sparing } from './maintenance';
   import { propose } from './plan.svelte';
+  import RebuildDialog from './RebuildDialog.svelte';
   import TransferDialog from './TransferDialog.svelte';
 
-  const { items }: { items: Pooled[] } = $props();
+  /** `chosen` also counts the ticked machines that are in no pool. */
+  const { items, chosen }: { items: Pooled[]; chosen: number } = $props();
   const may = (verb: 'write' | 'claim', pool: string) => session.offers(verb, 'pools', { name: pool });
   const claim = $derived(onlyClaim(items));
   const manages = $derived(claim && may('write', claim.pool));
@@ -16,17 +19,24 @@
   // An offer is for one pool.
   const pool = $derived(setAside[0]?.pool);
   const repaired = $derived(setAside.filter((item) => item.pool === pool).map((item) => item.machine));
+  const names = $derived(items.filter(holderOf).map((item) => item.machine));
+  let rebuilding = $state.raw<{ pool: string; holder: string; names: string[] }>();
   let extending = $state.raw<{ pool: string; holder: string }>();
   let transferring = $state<string>();
 </script>
 
 {#if manages || holds}<button onclick={() => (extending = claim)}>Extend…</button>{/if}
+{#if claim && (manages || holds)}<button onclick={() => (rebuilding = { ...claim, names })}>Rebuild…</button>{/if}
 {#if manages}<button onclick={() => (transferring = claim?.holder)}>Transfer…</button>{/if}
-{#if pool}<button onclick={() => propose({ ...offer(repaired, pool), danger: undefined })}>Offer again…</button>{/if}
+{#if pool}<button
+    onclick={() => propose({ ...sparing(repaired, (others) => offer(others, pool), chosen), danger: undefined })}
+    >Offer again…</button
+  >{/if}
 
 {#if extending}<ExtendDialog
     pool={extending.pool}
     holder={extending.holder}
     onclose={() => (extending = undefined)}
   />{/if}
+{#if rebuilding}<RebuildDialog {...rebuilding} {chosen} onclose={() => (rebuilding = undefined)} />{/if}
 {#if transferring}<TransferDialog holder={transferring} onclose={() => (transferring = undefined)} />{/if}

@@ -10,6 +10,7 @@
   import { to } from '../site/route.svelte';
   import { session } from '../site/session.svelte';
   import { profiled, readProfiles } from './machines';
+  import { sparing } from './maintenance';
   import { propose } from './plan.svelte';
 
   const { names, onclose }: { names: string[]; onclose: () => void } = $props();
@@ -23,7 +24,9 @@
 
   async function review() {
     try {
-      propose({ ...profiled(await readProfiles(names), profile, isGiven), after: onclose });
+      const stored = new Map((await readProfiles(names)).map((machine) => [machine.name, machine]));
+      const storedOf = (name: string) => stored.get(name) ?? [];
+      propose({ ...sparing(names, (others) => profiled(others.flatMap(storedOf), profile, isGiven)), after: onclose });
       failure = '';
     } catch (error) {
       failure = problemOf(error).detail;

@@ -11,6 +11,7 @@
   import { count } from '../site/words';
   import Causes from './Causes.svelte';
   import Changes from './Changes.svelte';
+  import Effects from './Effects.svelte';
   import JobPreview from './JobPreview.svelte';
   import Outside from './Outside.svelte';
   import { SECRET, review, type Outcome, type Plan } from './plan.svelte';
@@ -83,6 +84,7 @@
   {#if outcome}
     {#if phase === 'ended'}<Notice tone="late" text="{many} done, {outcome.refused.length} refused." />{/if}
     {#if phase !== 'ended'}<Outside names={outside} />{/if}
+    <Effects effects={outcome.effects} />
     <Changes changes={outcome.changes} />
     {#each outcome.notes ?? [] as text (text)}<p><Said {text} /></p>{/each}
     {#if outcome.job}<JobPreview job={outcome.job} />{/if}
@@ -109,6 +111,8 @@
   <h3>The same on the command line</h3>
   {#if plan.command.includes('PRIVATE KEY')}
     <p class="muted">The command is not shown, because it has a private key.</p>
+  {:else if !plan.command}
+    <p class="muted">There is nothing to do.</p>
   {:else}
     <Command text={plan.command.replace(/( <<'END_*')?$/m, (end) => flags + end)} />
   {/if}

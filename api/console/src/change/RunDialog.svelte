@@ -21,6 +21,7 @@
   import { session } from '../site/session.svelte';
   import { exec, order } from './jobs';
   import MachineChoice from './MachineChoice.svelte';
+  import { sparedOf } from './maintenance';
   import { nothing, propose } from './plan.svelte';
 
   /** No task has a space in its name. */
@@ -45,6 +46,9 @@
   let power = $state(false);
   let faults = $state.raw<Fault[]>([]);
   const machines = $derived(names ?? chosen);
+  const spared = $derived(sparedOf(machines));
+  // An older node refuses the field, also if it is empty.
+  const skip = $derived(spared.length ? spared : undefined);
   const isCommand = $derived(run === COMMAND);
   const about = $derived([...workflows, ...tasks].find((it) => it.name === run)?.description);
   const params = $derived(shapedField('params', { ...schemaOfParams(declared), description: ABOUT_PARAMS }, undefined));
@@ -62,14 +66,14 @@
 
   function reviewCommand() {
     faults = commandLine.trim() ? [] : [{ path: 'command', text: 'This is missing.' }];
-    if (!faults.length) propose(exec({ command: [commandLine], machines, at_once: atOnce }, show));
+    if (!faults.length) propose(exec({ command: [commandLine], machines, skip, at_once: atOnce }, show));
   }
 
   async function reviewJob() {
     // Without the right to read params, any of them may be a secret.
     const isSecure = (name: string) =>
       !session.may('read', 'params') || declared.some((it) => it.name === name && it.secure);
-    const body = { run, machines, at_once: atOnce, tolerate: tolerate ?? 0, power };
+    const body = { run, machines, skip, at_once: atOnce, tolerate: tolerate ?? 0, power };
     const plan = (fields: Fields) => order({ ...body, params: (fields.params ?? {}) as Fields }, isSecure, show);
     // Only params can have faults here. Once the wrong ones are left out, there may be none to ask about.
     const trial = async (tried: Fields) => (Object.keys(tried.params ?? {}).length ? plan(tried).run(DRY) : nothing());

@@ -4,7 +4,7 @@ import { call, problemOf } from '../api/request';
 import type { Schema } from '../api/types';
 import type { Pooled } from '../site/claims';
 import { command, count, groupBy, some } from '../site/words';
-import { whom } from './machines';
+import { UNSAVED, whom } from './machines';
 import { as, nothing, type Plan, type Run } from './plan.svelte';
 
 const post = <T>(path: string, body: object, how: Run) => call<T>(as({ method: 'POST', path, body }, how));
@@ -70,7 +70,7 @@ export function transfer(holder: string, user: string, keys: string[]): Plan {
   };
 }
 
-function claimCommand(body: Schema['NewClaim']): string {
+function claimCommand(words: string[], body: Schema['NewClaim']): string {
   const flags = {
     '--count': (body.count ?? 1) > 1 && String(body.count),
     '--where': body.where,
@@ -82,13 +82,13 @@ function claimCommand(body: Schema['NewClaim']): string {
   };
   const given = Object.entries(flags).flatMap(([flag, value]) => (value ? [flag, value] : []));
   const power = body.power ? ['--power'] : [];
-  return command('machines', 'claim', '--pool', body.pool, '--holder', body.holder, ...given, ...power);
+  return command('machines', ...words, '--pool', body.pool, '--holder', body.holder, ...given, ...power);
 }
 
 export const claim = (body: Schema['NewClaim']): Plan => ({
   title: `Claim ${count(body.count ?? 1, 'machine')} for ${body.holder}`,
   verb: 'Claim',
-  command: claimCommand(body),
+  command: claimCommand(['claim'], body),
   takesForce: true,
   async run(how) {
     const { machines, warnings } = await post<Schema['Claim']>('/claims', body, how);
@@ -99,6 +99,30 @@ export const claim = (body: Schema['NewClaim']): Plan => ({
   danger: body.bootenv ? `The install of ${body.bootenv} erases a disk of each new machine.` : undefined,
 });
 
+export function rebuild(body: Schema['Rebuild'] & { pool: string; machines: string[] }): Plan {
+  // The write is only for the claim of the review.
+  let reviewed: number | undefined;
+  return {
+    title: `Rebuild ${whom(body.machines)} for ${body.holder}`,
+    verb: 'Rebuild',
+    command: claimCommand(['rebuild', ...body.machines], body),
+    takesForce: true,
+    async run(how) {
+      const {
+        id,
+        plan,
+        warnings = [],
+      } = await post<Schema['Claim']>('/claims/rebuild', { ...body, claim: reviewed }, how);
+      reviewed = id;
+      return { ...nothing(), done: body.machines, effects: plan, warnings };
+    },
+    danger: body.power
+      ? `The install begins now, and erases the OS disk. ${UNSAVED}`
+      : 'The install begins at the next network boot, and erases the OS disk.',
+    isOrder: true,
+  };
+}
+
 const releaseFor = (body: Schema['Release'], how: Run) =>
   post<Schema['PooledMachinePage']>('/claims/release', body, how);
 
@@ -106,11 +130,12 @@ export function release(machines: string[]): Plan {
   let reviewed: [holder: string, items: Pooled[]][] = [];
 
   async function review(how: Run) {
-    const { items, warnings = [] } = await releaseFor({ machines }, how);
+    const { items, plan, warnings = [] } = await releaseFor({ machines }, how);
     reviewed = groupBy(items, (it) => it.holder ?? '');
     const notes = reviewed.map(([holder, own]) => `\`${holder}\` gives back ${some(namesOf(own))}.`);
     const done = new Set(namesOf(items));
-    return { ...nothing(), done: [...done], notes, warnings, unchanged: machines.filter((it) => !done.has(it)) };
+    const unchanged = machines.filter((name) => !done.has(name));
+    return { ...nothing(), done: [...done], effects: plan, notes, warnings, unchanged };
   }
 
   /** Each write names the holder of the review, so a machine that another one has got since is not erased. */

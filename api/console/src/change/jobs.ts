@@ -5,10 +5,20 @@ import type { Schema } from '../api/types';
 import { FITS, FITS_ONE, type Job, type JobMachine, type Steering } from '../site/jobs';
 import { command, groupBy, line, some } from '../site/words';
 import { whom } from './machines';
-import { SECRET, as, nothing, type Plan } from './plan.svelte';
+import { SECRET, as, nothing, type Effect, type Plan } from './plan.svelte';
+
+/** Which machines a job would overwrite, and which it leaves out. */
+export const effectsOf = ({ plan = [], skipped = [] }: Job): Effect[] => [
+  ...plan,
+  ...skipped.map(({ machine, detail }): Effect => ({ machine, effect: 'skipped', detail })),
+];
+
+const targetsOf = ({ machines, skip }: Schema['NewJob'] | Schema['NewCommand']) =>
+  machines.filter((name) => !skip?.includes(name));
 
 export function order(body: Schema['NewJob'], isSecure: (param: string) => boolean, then: (job: Job) => void): Plan {
-  const { run, machines, params = {}, at_once, tolerate, power } = body;
+  const { run, params = {}, at_once, tolerate, power } = body;
+  const machines = targetsOf(body);
   let job: Job;
   return {
     title: `Run ${run} on ${whom(machines)}`,
@@ -35,6 +45,7 @@ export function order(body: Schema['NewJob'], isSecure: (param: string) => boole
         ...nothing(),
         done: machines,
         job,
+        effects: effectsOf(job),
         warnings: [
           ...(job.steps.some((it) => it.disrupts) ? ['It takes machines out of service for a time.'] : []),
           ...(job.warnings ?? []),
@@ -48,7 +59,8 @@ export function order(body: Schema['NewJob'], isSecure: (param: string) => boole
 }
 
 export function exec(body: Schema['NewCommand'], then: (job: Job) => void): Plan {
-  const { machines, at_once } = body;
+  const { at_once } = body;
+  const machines = targetsOf(body);
   let job: Job;
   return {
     title: `Run a command on ${whom(machines)}`,
@@ -56,7 +68,7 @@ export function exec(body: Schema['NewCommand'], then: (job: Job) => void): Plan
     command: command('exec', ...machines, ...(at_once ? ['--at-once', String(at_once)] : []), '--', ...body.command),
     async run(how) {
       job = await call<Job>(as({ method: 'POST', path: '/exec', body }, how));
-      return { ...nothing(), done: machines, job, warnings: job.warnings ?? [] };
+      return { ...nothing(), done: machines, job, effects: effectsOf(job), warnings: job.warnings ?? [] };
     },
     danger: 'The command runs as root.',
     isOrder: true,

@@ -42,22 +42,16 @@ const paced = (atOnce: number) => ({ at_once: atOnce, batch: crypto.randomUUID()
 
 const pace = (names: string[], atOnce: number) => (names.length > 1 ? ['--at-once', String(atOnce)] : []);
 
-/** With `atOnce`, BMCs boot the machines from the network, so many at a time. */
-export const ordering = (names: string[], bootenv: string, atOnce?: number, byMedia = false) =>
-  bulk('install', names, {
-    bootenv,
-    reinstall: true,
-    ...(atOnce && { power: true, ...(byMedia && { virtual_media: true }), ...paced(atOnce) }),
-  });
+interface InstallOptions {
+  bootenv: string;
+  /** Also on the machines that have this OS already. */
+  reinstall: boolean;
+  /** With it, BMCs boot the machines from the network, so many at a time. */
+  atOnce?: number;
+  byMedia?: boolean;
+}
 
-/** `isAgain` says that some of them are installed already. */
-export const install = (
-  names: string[],
-  bootenv: string,
-  isAgain: boolean,
-  atOnce?: number,
-  byMedia = false,
-): Plan => ({
+export const install = (names: string[], { bootenv, reinstall, atOnce, byMedia }: InstallOptions): Plan => ({
   title: `Install ${bootenv} on ${whom(names)}`,
   verb: 'Install',
   command: selecting(
@@ -65,10 +59,14 @@ export const install = (
     names,
     '--bootenv',
     bootenv,
-    ...(names.length > 1 && isAgain ? ['--reinstall'] : []),
+    ...(names.length > 1 && reinstall ? ['--reinstall'] : []),
     ...(atOnce ? [byMedia ? '--virtual-media' : '--power', ...pace(names, atOnce)] : []),
   ),
-  run: ordering(names, bootenv, atOnce, byMedia),
+  run: bulk('install', names, {
+    bootenv,
+    reinstall,
+    ...(atOnce && { power: true, ...(byMedia && { virtual_media: true }), ...paced(atOnce) }),
+  }),
   danger: atOnce
     ? `The install begins now, and erases a disk. ${UNSAVED}`
     : 'The install begins at the next network boot, and erases a disk.',
@@ -111,10 +109,12 @@ export const label = (names: string[], labels: Schema['LabelChanges']): Plan => 
   run: bulk('label', names, { labels }),
 });
 
+const because = (reason: string) => (reason ? [`--reason=${reason}`] : []);
+
 export const lock = (names: string[], reason: string): Plan => ({
   title: `Lock ${whom(names)}`,
   verb: 'Lock',
-  command: oneByOne('lock', names, ...(reason ? [`--reason=${reason}`] : [])),
+  command: oneByOne('lock', names, ...because(reason)),
   run: each(names, (name) => ({
     method: 'PUT',
     path: path`/machines/${name}/lock`,
@@ -129,12 +129,40 @@ export const unlock = (names: string[]): Plan => ({
   run: each(names, (name) => ({ method: 'DELETE', path: path`/machines/${name}/lock` })),
 });
 
+export const startMaintenance = (names: string[], reason: string): Plan => ({
+  title: `Start the maintenance of ${whom(names)}`,
+  verb: names.length > 1 ? 'Start for' : 'Start maintenance',
+  command: selecting('maintenance start', names, ...because(reason)),
+  run: bulk('maintenance', names, { reason }),
+});
+
+export const endMaintenance = (names: string[]): Plan => ({
+  title: `End the maintenance of ${whom(names)}`,
+  verb: names.length > 1 ? 'End for' : 'End maintenance',
+  command: selecting('maintenance end', names),
+  run: bulk('maintenance', names, { end: true }),
+});
+
+export const retire = (names: string[], reason: string): Plan => ({
+  title: `Retire ${whom(names)}`,
+  verb: 'Retire',
+  command: selecting('retire', names, ...because(reason)),
+  run: bulk('retire', names, { reason }),
+});
+
+export const undoRetirement = (names: string[]): Plan => ({
+  title: `Undo the retirement of ${whom(names)}`,
+  verb: names.length > 1 ? 'Undo for' : 'Undo retirement',
+  command: selecting('retire', names, '--undo'),
+  run: bulk('retire', names, { undo: true }),
+});
+
 export const remove = (names: string[]): Plan => ({
   title: `Delete ${whom(names)}`,
   verb: 'Delete',
   command: selecting('delete', names),
   run: bulk('delete', names, {}),
-  danger: 'The site forgets the params and secrets of a deleted machine. Its disks stay as they are.',
+  danger: 'The secrets of a deleted machine are kept for a grace period at most. Its disks stay as they are.',
 });
 
 type Profiled = Pick<Schema['Machine'], 'name' | 'profiles' | 'revision'>;

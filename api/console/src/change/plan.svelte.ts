@@ -11,6 +11,8 @@ const AT_ONCE = 8;
 /** Stands for a secret, in the answers of nodes and in command lines. */
 export const SECRET = '<secure>';
 
+export type Effect = Schema['PlannedMachine'];
+
 export interface Outcome {
   changes: Schema['Difference'][];
   warnings: string[];
@@ -18,6 +20,8 @@ export interface Outcome {
   done: string[];
   unchanged: string[];
   refused: { key: string; reason: string; code?: string }[];
+  /** Which machines lose an OS, which are new, and which are skipped. */
+  effects?: Effect[];
   /** What would happen, where there is no difference to show. */
   notes?: string[];
   /** The job that would be ordered. */
@@ -113,14 +117,22 @@ function inPlainWords(error: unknown): never {
 
 /** One write. */
 export const single = (key: string, request: Request, take?: (answer: unknown) => void) => async (how: Run) => {
-  const answer = await call<Told & { items?: Schema['Difference'][]; hurts?: string[] }>(as(request, how)).catch(
+  const answer = await call<Told & Partial<Pick<Schema['DryRun'], 'items' | 'hurts' | 'plan'>>>(as(request, how)).catch(
     inPlainWords,
   );
   if (!how.isDry) take?.(answer);
   const changes = (how.isDry && answer.items) || [];
   const isSame = how.isDry && !changes.length;
   const hurts = how.isDry ? answer.hurts : undefined;
-  return { ...nothing(), changes, hurts, warnings: warningsOf(answer), [isSame ? 'unchanged' : 'done']: [key] };
+  const effects = how.isDry ? answer.plan : undefined;
+  return {
+    ...nothing(),
+    changes,
+    hurts,
+    effects,
+    warnings: warningsOf(answer),
+    [isSame ? 'unchanged' : 'done']: [key],
+  };
 };
 
 /** One write for each key. One that is refused does not stop the others. */
@@ -147,10 +159,12 @@ export const each = (keys: string[], request: (key: string) => Request | Promise
 
 /** A bulk request for machines. It names them, and so never means more than the page has shown. */
 export const bulk = (action: string, names: string[], change: object) => async (how: Run) => {
-  const outcome = nothing();
+  const outcome = { ...nothing(), effects: [] as Effect[] };
+  // Nodes skip machines in maintenance only if the request has a condition.
+  const where = names.length > 1 ? 'name~*' : undefined;
   for (let left = names.filter((it) => how.only?.has(it) ?? true); left.length;) {
     const keys = left.slice(0, PIECE);
-    const request = { method: 'POST', path: `/bulk/machines/${action}`, body: { select: { keys }, ...change } };
+    const request = { method: 'POST', path: `/bulk/machines/${action}`, body: { select: { keys, where }, ...change } };
     let items;
     try {
       ({ items } = await call<Schema['BulkResult']>(as(request, how)));
@@ -166,7 +180,11 @@ export const bulk = (action: string, names: string[], change: object) => async (
       const item = items.find((it) => it.key === key);
       outcome.changes.push(...(item?.changes ?? []));
       outcome.warnings.push(...warningsOf(item ?? {}));
-      if (item?.outcome === 'done' || item?.outcome === 'unchanged') outcome[item.outcome].push(key);
+      if (item?.plan && how.isDry) outcome.effects.push(item.plan);
+      if (item?.plan?.effect === 'skipped') {
+        // The review has promised to change it.
+        if (!how.isDry) outcome.refused.push({ key, reason: item.plan.detail });
+      } else if (item?.outcome === 'done' || item?.outcome === 'unchanged') outcome[item.outcome].push(key);
       else if (item?.outcome !== 'left' || isStuck) {
         outcome.refused.push({
           key,

@@ -99,15 +99,19 @@ export const remove = ({ one, plural }: Kind, key: string): Plan => ({
   verb: 'Delete',
   command: command(plural, plural === 'content' ? 'remove' : 'delete', key),
   run: single(key, { method: 'DELETE', path: `/${plural}` + path`/${key}` }),
-  danger: `Its page or \`${command('undelete', one, key)}\` can bring it back, but without its secrets.`,
+  danger: `Its page or \`${command('undelete', one, key)}\` can bring it back, but ${one === 'machine' ? 'its secrets only for a grace period' : 'without its secrets'}.`,
   takesForce: true,
 });
 
-export const undelete = ({ one, plural }: Kind, key: string): Plan => ({
+export const undelete = ({ one, plural }: Kind, key: string, withSecrets = false): Plan => ({
   title: `Bring back ${one} ${key}`,
   verb: 'Bring back',
-  command: command('undelete', one, key),
-  run: single(key, { method: 'POST', path: `/undelete/${plural}` + path`/${key}`, body: {} }),
+  command: command('undelete', one, key, ...(withSecrets ? ['--with-secrets'] : [])),
+  run: single(key, {
+    method: 'POST',
+    path: `/undelete/${plural}` + path`/${key}`,
+    body: withSecrets ? { with_secrets: true } : {},
+  }),
   takesForce: true,
 });
 

@@ -50,9 +50,12 @@
 <Heading title={key ?? `New ${kind.one}`} above={[titleOf(kind.plural), list]}>
   {#if stored.value && mayRun}<button onclick={() => (dialog = 'run')}>Run…</button>{/if}
   {#if stored.value && mayCopy}<button onclick={() => (dialog = 'copy')}>Copy…</button>{/if}
-  {#if key && canWrite && past.value?.items.length}<button onclick={() => propose(undelete(kind, key))}
-      >Bring back…</button
-    >{/if}
+  {#if key && canWrite && past.value?.items.length}
+    <button onclick={() => propose(undelete(kind, key))}>Bring back…</button>
+    {#if kind.plural === 'machines' && session.may('secrets', 'machines')}
+      <button onclick={() => propose(undelete(kind, key, true))}>Bring back with secrets…</button>
+    {/if}
+  {/if}
   {#if key && stored.value && !owner && session.offers('delete', kind.plural, thing) && !['settings', 'media'].includes(kind.plural)}
     <button onclick={() => propose({ ...remove(kind, key), after: () => route.go(list) })}>Delete…</button>
   {/if}

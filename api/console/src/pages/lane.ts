@@ -32,7 +32,7 @@ export function laneOf(machine: Machine, now: number): Block[] {
   const since = (time: string) => Date.parse(time) - start;
   const blocks = steps.flatMap((step, at): Block[] => {
     const next = steps[at + 1];
-    const last = state === 'installing' ? now - start : since(step.until ?? step.at);
+    const last = state === 'installing' || state === 'pending' ? now - start : since(step.until ?? step.at);
     const isLoaded =
       step.fact === 'reported' || (step.fact === 'file' && steps.slice(0, at).some((it) => it.fact === 'reported'));
     const phase = isOfFirmware(step) ? 'network' : isLoaded ? 'system' : 'files';

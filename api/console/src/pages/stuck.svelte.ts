@@ -24,7 +24,7 @@ export async function readCards(macs: string[]): Promise<Card[]> {
 function isWaiting(machine: Machine): boolean {
   const last = machine.steps?.at(-1)?.fact;
   const isBeforeScript = isOpen(machine) && (last === 'offered' || last === 'bound' || last === 'loader');
-  return isBeforeScript || ['ordered', 'late', 'held', 'broken'].includes(stateOf(machine));
+  return isBeforeScript || ['pending', 'late', 'held', 'broken'].includes(stateOf(machine));
 }
 
 /** Asks about one of these machines after the other, as long as the component lives. Returns the first cause of each. */

@@ -15,7 +15,10 @@ const PHASES = new Map<string, { tone: Tone; word: string; is: string }>([
 ]);
 
 /** A newer node may know more phases. */
-export const lookOf = ({ phase }: Pooled) => PHASES.get(phase) ?? { tone: 'unknown' as const, word: phase, is: phase };
+export function lookOf({ phase, preparing, why }: Pooled): { tone: Tone; word: string } {
+  if (preparing) return why ? { tone: 'failed', word: 'Preparation failed' } : { tone: 'busy', word: 'Being prepared' };
+  return PHASES.get(phase) ?? { tone: 'unknown', word: phase };
+}
 
 /** The phase that a word of a search means, if any. */
 export const phaseOfWord = (word: string) => [...PHASES].find(([, it]) => `is:${it.is}` === word)?.[0];

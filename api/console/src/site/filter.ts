@@ -4,7 +4,7 @@ import type { Schema } from '../api/types';
 import { has as contains, numberOf, rangeOf } from '../pages/addresses/map';
 import { holderOf, phaseOfWord, poolOf } from './claims';
 import { address6Of, network6Of } from './ipv6';
-import { addressesOf, installedOs, stateNamed, stateOf, type Machine } from './machine';
+import { addressesOf, installedOs, stateNamed, stateOf, usesOf, type Machine } from './machine';
 import { powerOf } from './power';
 import { folded } from './words';
 
@@ -53,6 +53,17 @@ const FACTS = new Map<string, (machine: Detailed) => string | null | undefined>(
   ['description', (it) => it.description],
   ['pool', (it) => poolOf(it.claim)],
   ['holder', (it) => holderOf(it.claim)],
+]);
+
+const isUsed = (machine: Machine) => usesOf(machine).length > 0;
+
+/** What `is:` finds beside states. */
+const TRAITS = new Map<string, (machine: Machine) => boolean>([
+  ['is:locked', (machine) => Boolean(machine.locked)],
+  ['is:used', isUsed],
+  ['is:in use', isUsed],
+  ['is:idle', (machine) => ['unknown', 'erased', 'rescue', 'netboot'].includes(stateOf(machine)) && !isUsed(machine)],
+  ['is:unconfirmed', (machine) => machine.install?.phase === 'unconfirmed'],
 ]);
 
 const texts = new WeakMap<Machine, string>();
@@ -158,7 +169,8 @@ function term(typed: string): Term {
     const holds = (it: Machine) => fitsAny(valueNamed(it, label)) !== Boolean(negated);
     return is(`${label} is${negated ? ' not' : ''} ${values.join(' or ') || 'set'}`, holds);
   }
-  if (lower === 'is:locked') return is('locked', (it) => Boolean(it.locked));
+  const trait = TRAITS.get(lower);
+  if (trait) return is(lower.slice(3), trait);
   const phase = phaseOfWord(lower);
   if (phase) return is(lower.slice(3), (it) => it.claim?.phase === phase);
   if (lower === 'is:power-trouble')

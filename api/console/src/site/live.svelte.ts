@@ -3,9 +3,11 @@
 
 import kinds from 'virtual:kinds';
 import { SvelteMap } from 'svelte/reactivity';
+import { searchMachines } from '../api/older';
 import { pause, problemOf, readAll } from '../api/request';
 import type { Schema } from '../api/types';
 import { watch } from '../api/watch';
+import { LIFECYCLE_FIELDS, lifecycleOf, type Lifecycle } from './lifecycle';
 import { FIELDS, isBound6, isForeignLease, withStep, type Machine, type Step } from './machine';
 import { Runs, type ReadJob } from './runs';
 import { session } from './session.svelte';
@@ -18,6 +20,12 @@ const NAMED_MAX = 100;
 
 /** How long the first list waits for the machines of jobs. Those that take longer are shown when they come. */
 const JOBS_WAIT_MS = 1000;
+
+/** The events of a machine after which its status is read again, beside those of the object itself. */
+const CHANGES_STATUS = ['install', 'claim', 'run', 'lifecycle'];
+
+/** Whether a machine can boot depends on these kinds, or which IPv6 addresses it has, or what is known of its disk. */
+const CHANGES_ALL = ['bootenv', 'template', 'profile', 'param', 'medium', 'content', 'subnet6', 'schema'];
 
 const byName = new Intl.Collator('en', { numeric: true });
 
@@ -52,7 +60,7 @@ class Live {
   /** Follows the site until the returned function is called. */
   follow(): () => void {
     const others = ['node', 'install', 'lock', 'report', 'alert', 'schema', 'step', 'power', 'discovered', 'hardware'];
-    const query = { kinds: [...kinds.map((it) => it.one), ...others, 'job', 'run', 'claim'].join(',') };
+    const query = { kinds: [...kinds.map((it) => it.one), ...others, 'job', 'run', 'claim', 'lifecycle'].join(',') };
     const take = (event: Schema['Event']) => this.#take(event);
     const stops = [watch({ query, load: (signal) => this.#load(signal), take, tell: (it) => (this.trouble = it) })];
     if (session.may('read', 'leases') && session.may('read', 'machines')) {
@@ -128,15 +136,14 @@ class Live {
       const holder = this.#named(object.machine);
       if (holder && object.state === 'bound' && !isGone) change(holder, { address: String(object.address) });
       else if (holder) this.#doubtful.add(holder.name);
-    } else if (['bootenv', 'template', 'profile', 'param', 'medium', 'content', 'subnet6'].includes(kind)) {
-      // Whether a machine can boot depends on these, or which IPv6 addresses it has.
-      this.#areAllDoubtful = true;
-    }
+    } else if (kind === 'lifecycle') {
+      const { maintenance, retired } = object as Lifecycle;
+      change(known, { maintenance, retired });
+    } else if (CHANGES_ALL.includes(kind)) this.#areAllDoubtful = true;
     if (kind === 'job' || kind === 'run') this.#changed.add(`job ${String(object.job ?? object.id)}`);
     if (known) this.#changed.add(uuid);
-    // In proxy mode and with IPv6, no lease tells the address.
-    const hasNewAddress = kind === 'step' && (isForeignLease(object as Step) || isBound6(object as Step));
-    if (known && (kind === 'claim' || hasNewAddress)) this.#doubtful.add(known.name);
+    const tellsTooLittle = kind === 'step' ? changesMachine(object as Step) : CHANGES_STATUS.includes(kind);
+    if (known && tellsTooLittle) this.#doubtful.add(known.name);
     this.#note(kind);
   }
 
@@ -167,7 +174,7 @@ class Live {
     void this.#readDoubtful();
   }
 
-  /** Reads only what no event has: whether a machine can boot, who uses it, and the address that it has without a lease. */
+  /** Reads only what no event has: the status, whether a machine can boot, who uses it, and its address without a lease. */
   async #readDoubtful() {
     const names = [...this.#doubtful];
     const readsAll = this.#areAllDoubtful || names.length > NAMED_MAX;
@@ -178,9 +185,10 @@ class Live {
       this.#areAllDoubtful = true;
       return { items: [] };
     });
-    for (const { uuid, available, address, addresses6, in_use } of items) {
+    for (const found of items) {
+      const { uuid, available, address, addresses6, in_use } = found;
       const known = this.#all.get(uuid);
-      if (known) this.#all.set(uuid, { ...known, available, address, addresses6, in_use });
+      if (known) this.#all.set(uuid, { ...known, ...lifecycleOf(found), available, address, addresses6, in_use });
     }
     // The pause keeps many consoles from searching all the time while a rack is installed.
     this.#note('frame');
@@ -188,13 +196,12 @@ class Live {
   }
 }
 
-/** An older node, or a role that may read only some fields, refuses the others. It gives whole machines without them. */
-async function search(where?: string, fields: readonly string[] = [...FIELDS, 'power', 'claim', 'in_use']) {
-  const chosen = [...fields, ...(session.may('read', 'leases') ? ['address', 'addresses6'] : [])].join(',');
-  return readAll<Machine>('/search/machines', { where, fields: chosen }).catch((error: unknown) => {
-    if (![400, 403].includes(problemOf(error).status ?? 0)) throw error;
-    return readAll<Machine>('/search/machines', { where });
-  });
+/** An installer's kernel changes the disk. In proxy mode and with IPv6, no lease tells the address. */
+const changesMachine = (step: Step) => step.fact === 'kernel' || isForeignLease(step) || isBound6(step);
+
+function search(where?: string, fields: readonly string[] = [...FIELDS, 'power', 'claim', 'in_use']) {
+  const chosen = [...fields, ...(session.may('read', 'leases') ? ['address', 'addresses6'] : [])];
+  return searchMachines<Machine>(where, [[...chosen, ...LIFECYCLE_FIELDS], chosen]);
 }
 
 const readJob: ReadJob = (job, phase) =>

@@ -1,6 +1,7 @@
-// What the lists know of a machine, and the state that follows from it.
+// What the lists know of a machine, and its state: the status from the nodes, unless its boot or its job says more.
 
 import type { Schema } from '../api/types';
+import type { Lifecycle } from './lifecycle';
 
 export type Step = Schema['BootStep'];
 
@@ -15,17 +16,18 @@ export interface Run {
   phase: Schema['JobMachine']['phase'];
 }
 
-export type Machine = Pick<Schema['Machine'], (typeof FIELDS)[number]> & {
-  uuid: string;
-  address?: string | null;
-  addresses6?: string[] | null;
-  power?: Schema['Power'] | null;
-  claim?: Schema['PooledMachine'] | null;
-  /** Who uses it, in words. */
-  in_use?: string[] | null;
-  steps?: Step[];
-  run?: Run;
-};
+export type Machine = Pick<Schema['Machine'], (typeof FIELDS)[number]> &
+  Lifecycle & {
+    uuid: string;
+    address?: string | null;
+    addresses6?: string[] | null;
+    power?: Schema['Power'] | null;
+    claim?: Schema['PooledMachine'] | null;
+    /** Who uses it, in words. */
+    in_use?: string[] | null;
+    steps?: Step[];
+    run?: Run;
+  };
 
 /** All addresses of a machine, that of IPv4 first. */
 export const addressesOf = ({ address, addresses6 }: Machine) => [...(address ? [address] : []), ...(addresses6 ?? [])];
@@ -42,21 +44,45 @@ export const STATES = {
   suspended: { tone: 'late', word: 'Suspended' },
   asking: { tone: 'late', word: 'Asking' },
   installing: { tone: 'busy', word: 'Installing' },
-  ordered: { tone: 'unknown', word: 'Pending' },
+  pending: { tone: 'unknown', word: 'Pending' },
+  preparing: { tone: 'busy', word: 'Preparing' },
+  releasing: { tone: 'busy', word: 'Releasing' },
+  erasing: { tone: 'busy', word: 'Erasing' },
   working: { tone: 'busy', word: 'Working' },
   queued: { tone: 'unknown', word: 'Queued' },
   broken: { tone: 'late', word: 'Broken' },
-  used: { tone: 'good', word: 'In use' },
-  unconfirmed: { tone: 'unknown', word: 'Unconfirmed' },
+  maintenance: { tone: 'late', word: 'Maintenance' },
+  rescue: { tone: 'late', word: 'Rescue' },
+  netboot: { tone: 'good', word: 'Netboot' },
   installed: { tone: 'good', word: 'Installed' },
-  idle: { tone: 'off', word: 'Idle' },
+  erased: { tone: 'off', word: 'Erased' },
+  unknown: { tone: 'off', word: 'Unknown' },
+  retired: { tone: 'off', word: 'Retired' },
 } as const satisfies Record<string, { tone: Tone; word: string }>;
 
 export type State = keyof typeof STATES;
 
-/** The state that a filter names, by its key or by the word that lists show. */
-export const stateNamed = (name: string) =>
-  (Object.keys(STATES) as State[]).find((state) => state === name || STATES[state].word.toLowerCase() === name);
+const isState = (name: string): name is State => Object.hasOwn(STATES, name);
+
+const ALIASES = new Map<string, State>([
+  ['waiting', 'held'],
+  ['ordered', 'pending'],
+]);
+
+/** The state that a filter names. */
+export const stateNamed = (name: string) => (isState(name) ? name : ALIASES.get(name));
+
+/** The statuses that say more than that a machine is in a job. */
+const UNDER_WAY: State[] = ['pending', 'installing', 'preparing', 'releasing', 'erasing'];
+
+/** Stands in for the status if the node is older, or the role may not read it. */
+const OF_INSTALLS: Record<string, State> = {
+  armed: 'pending',
+  open: 'installing',
+  installed: 'installed',
+  unconfirmed: 'installed',
+  failed: 'failed',
+};
 
 /** What the phase in a job makes of a machine. */
 const OF_RUNS: Partial<Record<Run['phase'], State>> = {
@@ -108,8 +134,11 @@ export function stepDetail(step: Step): string {
 
 export const isOpen = ({ install }: Machine) => install?.phase === 'armed' || install?.phase === 'open';
 
-/** Only the latest install is known, so a machine has none while it is reinstalled. */
-export const installedOs = ({ install }: Machine) => (install?.phase === 'installed' ? install.bootenv : undefined);
+/** The OS on its disk. */
+export function installedOs({ disk, install }: Machine) {
+  if (disk) return disk.contents === 'os' ? disk.bootenv : undefined;
+  return install?.phase === 'installed' ? install.bootenv : undefined;
+}
 
 /** The steps of a machine. Those before the order of an open install belong to something else. */
 export function stepsOf(machine: Machine): Step[] {
@@ -132,28 +161,51 @@ export function isHeld(machine: Machine): boolean {
   return isWait(stepsOf(machine).findLast((it) => it.fact !== 'stalled'));
 }
 
-/** Who uses a machine. The state names a job by itself, and a free machine of a pool is idle. */
+/** Who uses a machine. The state names a job by itself, and a free machine of a pool has no user. */
 export function usesOf({ in_use, claim, run }: Machine): string[] {
   const uses = in_use ?? [];
   // The pool comes first, and the job last.
   return uses.slice(claim?.phase === 'free' ? 1 : 0, run && OF_RUNS[run.phase] ? -1 : undefined);
 }
 
+/** A newer node may know more statuses. Its reason is shown all the same. */
+function statusOf({ status, install }: Machine): State {
+  if (!status) return OF_INSTALLS[install?.phase ?? ''] ?? 'unknown';
+  return isState(status) ? status : 'unknown';
+}
+
 export function stateOf(machine: Machine): State {
   const { install, available, run } = machine;
-  const last = machine.steps && stepsOf(machine).at(-1);
+  const status = statusOf(machine);
   const inJob = run && OF_RUNS[run.phase];
-  if (inJob === 'stuck') return install?.phase === 'failed' ? 'failed' : 'stuck';
+  if (status === 'maintenance' || status === 'retired') return status;
+  if (inJob === 'stuck') return status === 'failed' ? status : inJob;
   if (install?.suspended) return 'suspended';
-  if (last?.fact === 'stalled' && isAwaited(machine)) return 'late';
-  if (install?.phase === 'failed' && !inJob) return 'failed';
-  if (isHeld(machine) && inJob !== 'asking') return 'held';
-  if (isOpen(machine)) return install?.phase === 'open' || last ? 'installing' : 'ordered';
-  if (inJob) return inJob;
-  if (available === false) return 'broken';
-  if (usesOf(machine).length) return 'used';
-  if (install?.phase === 'unconfirmed') return 'unconfirmed';
-  return install?.phase === 'installed' ? 'installed' : 'idle';
+  if (isAwaited(machine) && stepsOf(machine).at(-1)?.fact === 'stalled') return 'late';
+  if (status === 'failed' && !inJob) return status;
+  if (inJob === 'asking') return inJob;
+  if (isHeld(machine)) return 'held';
+  if (UNDER_WAY.includes(status)) return status;
+  return inJob ?? (available === false ? 'broken' : status);
+}
+
+/** Since when a machine has its status, if that is known. */
+function statusSince(machine: Machine): string | null | undefined {
+  const { install, disk, claim, maintenance, retired } = machine;
+  const written = disk ? disk.since : install?.ended_at;
+  const times: Partial<Record<State, string | null>> = {
+    pending: install?.ordered_at,
+    installing: install?.served_at ?? install?.ordered_at,
+    installed: written,
+    failed: claim?.phase === 'release_failed' || claim?.preparing ? claim.since : written,
+    erasing: written,
+    erased: written,
+    preparing: claim?.since,
+    releasing: claim?.since,
+    maintenance: maintenance?.at,
+    retired: retired?.at,
+  };
+  return times[statusOf(machine)];
 }
 
 /** A few more words about the state, and since when it holds. */
@@ -175,24 +227,14 @@ export function detailOf(machine: Machine): { text: string; since?: string | nul
         : { text: `cannot boot ${machine.bootenv}`, since: last?.at };
     case 'late':
       return { text: step ? `silent since its ${step}` : '', since: last?.until ?? last?.at };
-    case 'failed':
-      return { text: install ? `attempt ${install.attempt} of ${install.attempts}` : '', since: install?.ended_at };
-    case 'installing':
-      return { text: step ? `last step: ${step}` : '', since: install?.served_at ?? install?.ordered_at };
-    case 'ordered':
-      return { text: 'installs at its next boot', since: install?.ordered_at };
     case 'suspended':
       return { text: 'its install is from before a restore', since: install?.ordered_at };
-    case 'used':
-      return { text: usesOf(machine).join(', ').replaceAll('`', '') };
-    case 'unconfirmed':
-      return { text: `${install?.bootenv ?? 'its installer'} cannot report`, since: install?.ended_at };
-    case 'installed':
-      return { text: install?.bootenv ?? '', since: install?.ended_at };
     case 'broken':
       return { text: 'cannot boot' };
-    case 'idle':
-      return { text: '' };
+    default: {
+      const parts = [machine.status_reason?.replaceAll('`', ''), isOpen(machine) && step && `last step: ${step}`];
+      return { text: parts.filter(Boolean).join('; '), since: statusSince(machine) };
+    }
   }
 }
 

@@ -70,6 +70,14 @@ impl Racks {
         systems.collect()
     }
 
+    /// Boots a machine whose install is requested, and reports its success.
+    pub fn install(&self, client: Client) -> Result<()> {
+        for system in self.boot(&[client])? {
+            self.report(&system, Some("done"), "installed")?;
+        }
+        Ok(())
+    }
+
     /// Creates the racks in the subnet `lab`, and installs them. The late machines are late after 40 s.
     pub fn fill(&mut self, cluster: &Cluster) -> Result<()> {
         let (mut documents, mut ordered) = (vec![SITE.to_owned()], Vec::new());

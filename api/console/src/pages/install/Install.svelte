@@ -2,7 +2,8 @@
   import { read } from '../../api/request';
   import Causes from '../../change/Causes.svelte';
   import { chosenMachines, handedMachines } from '../../change/choice';
-  import { install, ordering } from '../../change/machines';
+  import Effects from '../../change/Effects.svelte';
+  import { install } from '../../change/machines';
   import Outside from '../../change/Outside.svelte';
   import { propose } from '../../change/plan.svelte';
   import AtOnce from '../../parts/AtOnce.svelte';
@@ -20,7 +21,7 @@
   import { session } from '../../site/session.svelte';
   import { count, some } from '../../site/words';
   import { erasedDisks } from './disks';
-  import { withKnownDisks } from './erased';
+  import { withKnownDisks, withoutSkipped } from './erased';
   import ParamForm from './ParamForm.svelte';
 
   const DISKS_SHOWN = 50;
@@ -30,7 +31,7 @@
   const names = linked.length ? [...new Set(linked)] : (handed?.names ?? []);
   const choice = handed?.outside && { outside: handed.outside, clear: () => chosenMachines.clear() };
   const may = session.may('install', 'machines') && names.length > 0;
-  const on = ['machine', 'profile', 'param', 'template', 'bootenv', 'medium', 'lock', 'install'];
+  const on = ['machine', 'profile', 'param', 'template', 'bootenv', 'medium', 'lock', 'install', 'lifecycle'];
   const bootenvs = query(() => may && (() => read('/bootenvs')), { on: ['bootenv', 'medium'] });
   const systems = $derived(bootenvs.value?.items.filter((it) => it.installs) ?? []);
   const system = $derived(
@@ -41,6 +42,7 @@
   const chosen = new Set(names);
   const controlled = $derived(live.machines?.filter((it) => it.bmc && chosen.has(it.name)) ?? []);
   const mayPower = $derived(controlled.some((it) => session.may('power', 'machines', it)));
+  let reinstall = $state(names.length === 1);
   let wantsPower = $state(false);
   let byMedia = $state(false);
   let atOnce = $state(AT_ONCE.usual);
@@ -49,8 +51,9 @@
   const restMs = 500 + 20 * names.length;
   const checked = query(
     () => {
-      const run = bootenv && isReady && ordering(names, bootenv, isPowered ? AT_ONCE.usual : undefined, byMedia);
-      return run && (() => run({ isDry: true, force: false }));
+      if (!bootenv || !isReady) return undefined;
+      const { run } = install(names, { bootenv, reinstall, atOnce: isPowered ? AT_ONCE.usual : undefined, byMedia });
+      return () => run({ isDry: true, force: false });
     },
     { on, restMs },
   );
@@ -68,9 +71,7 @@
 
   function review() {
     if (!bootenv) return;
-    const mayHaveOs = (phase?: string) => phase === 'installed' || phase === 'unconfirmed';
-    const isAgain = live.machines?.some((it) => mayHaveOs(it.install?.phase) && names.includes(it.name)) ?? true;
-    const plan = install(names, bootenv, isAgain, isPowered ? atOnce : undefined, byMedia);
+    const plan = install(names, { bootenv, reinstall, atOnce: isPowered ? atOnce : undefined, byMedia });
     // The list on the page may be a few seconds old, and this must not be.
     const run: typeof plan.run = async (how) => {
       const outcome = await plan.run(how);
@@ -133,7 +134,12 @@
         {#if isReady}
           <Loaded answer={checked}>
             {#snippet children(outcome)}
-              {#if !outcome.refused.length}<Notice tone="good" text="Nothing. The install can start." />{/if}
+              {#if !outcome.refused.length}<Notice
+                  tone="good"
+                  text={outcome.done.length
+                    ? 'Nothing. The install can start.'
+                    : 'Nothing, but no machine would be installed.'}
+                />{/if}
               <Causes {outcome} />
               {#if offersKey || lacksMedia}
                 <div class="row">
@@ -161,12 +167,18 @@
       {/if}
       <section class="stack">
         <h2>What will be erased</h2>
+        {#if names.length > 1}
+          <label class="choice"
+            ><input type="checkbox" bind:checked={reinstall} /> Reinstall the machines that already have {bootenv}</label
+          >
+        {/if}
+        <Effects effects={checked.value?.effects} />
         {#if !system.system}<p class="muted">
             This bootenv is the site's own. The list is correct only if its installer follows <code>install-disk</code>.
           </p>{/if}
         <Loaded answer={disks}>
           {#snippet children(described)}
-            {@const groups = withKnownDisks(described, checked.value?.changes ?? [])}
+            {@const groups = withKnownDisks(withoutSkipped(described, checked.value), checked.value?.changes ?? [])}
             <ul class="list">
               {#each groups.slice(0, disksShown) as [words, machines] (words)}<li>
                   <Names names={machines} />:

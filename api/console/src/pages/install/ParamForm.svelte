@@ -4,6 +4,7 @@
   import { read, readAll } from '../../api/request';
   import type { Fields, Schema } from '../../api/types';
   import { setParams } from '../../change/machines';
+  import { sparing } from '../../change/maintenance';
   import { propose } from '../../change/plan.svelte';
   import { findFaults, type Fault } from '../../edit/faults';
   import FieldInput from '../../edit/FieldInput.svelte';
@@ -101,6 +102,8 @@
     ].flat();
   }
 
+  const forMachines = (values: Fields) => sparing(names, (others) => setParams(others, values, secure));
+
   async function submit(event: Event) {
     event.preventDefault();
     const typed = changedValues(fields, texts);
@@ -110,7 +113,7 @@
     faults = await findFaults({ params: typed.values }, trial, typed.faults);
     if (faults.length) return;
     propose({
-      ...setParams(isForSite ? undefined : names, typed.values, secure),
+      ...(isForSite ? setParams(undefined, typed.values, secure) : forMachines(typed.values)),
       doubts: Object.entries(typed.values).flatMap(doubtsAbout),
       after: () => (texts = {}),
     });
@@ -127,13 +130,11 @@
           <Said text=" by {value.from}." />
         {/if}
         {#if value && session.isWritable && (names.length > 1 || secure.includes(field.name))}
-          <button
-            type="button"
-            class="quiet"
-            onclick={() => propose(setParams(names, { [field.name]: undefined }, secure))}>Unset…</button
+          <button type="button" class="quiet" onclick={() => propose(forMachines({ [field.name]: undefined }))}
+            >Unset…</button
           >
           {#if secure.includes(field.name)}
-            <button type="button" class="quiet" onclick={() => propose(setParams(names, { [field.name]: '' }, secure))}
+            <button type="button" class="quiet" onclick={() => propose(forMachines({ [field.name]: '' }))}
               >Set it empty…</button
             >
           {/if}

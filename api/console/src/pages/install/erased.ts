@@ -1,10 +1,18 @@
 // Nodes name the very disks that an order erases, if they know the hardware of its machine.
 
 import type { Schema } from '../../api/types';
+import type { Outcome } from '../../change/plan.svelte';
 import { groupBy } from '../../site/words';
 
 /** Descriptions of disks, each with its machines. */
 export type Erased = [string, string[]][];
+
+/** Leaves out the machines that a dry run skips. An older node calls them unchanged. */
+export function withoutSkipped(described: Erased, { effects = [], unchanged = [] }: Partial<Outcome> = {}): Erased {
+  const skipped = effects.filter((planned) => planned.effect === 'skipped').map((planned) => planned.machine);
+  const kept = new Set([...skipped, ...unchanged]);
+  return described.map(([words, names]) => [words, names.filter((name) => !kept.has(name))]);
+}
 
 /** Puts the disks that a dry run names in place of what the param says. */
 export function withKnownDisks(described: Erased, changes: Schema['Difference'][]): Erased {

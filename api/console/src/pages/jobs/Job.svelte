@@ -1,7 +1,8 @@
 <!-- A job as a grid of machines and steps. The page holds only the rows that it shows. -->
 <script lang="ts">
   import { read } from '../../api/request';
-  import { remove, steer } from '../../change/jobs';
+  import Effects from '../../change/Effects.svelte';
+  import { effectsOf, remove, steer } from '../../change/jobs';
   import { propose } from '../../change/plan.svelte';
   import Ago from '../../parts/Ago.svelte';
   import Heading from '../../parts/Heading.svelte';
@@ -76,6 +77,7 @@
       {#if job.tolerate}· {number(job.tolerate)} may fail{/if}
       {#each Object.entries(job.params) as [name, value] (name)}<code class="param">{name}={line(value)}</code>{/each}
     </p>
+    <Effects effects={effectsOf(job)} />
     <nav class="row" aria-label="Which machines" hidden={hasStep}>
       <input
         id="search"

@@ -15,6 +15,7 @@
   import Notice from '../../parts/Notice.svelte';
   import PowerState from '../../parts/PowerState.svelte';
   import Tabs from '../../parts/Tabs.svelte';
+  import { lifecycleOf } from '../../site/lifecycle';
   import { live } from '../../site/live.svelte';
   import { isOpen, type Machine } from '../../site/machine';
   import { query } from '../../site/query.svelte';
@@ -27,6 +28,7 @@
   import Files from './Files.svelte';
   import Health from './Health.svelte';
   import Inventory from './Inventory.svelte';
+  import OutOfService from './OutOfService.svelte';
   import Overview from './Overview.svelte';
   import Params from './Params.svelte';
   import RenameDialog from './RenameDialog.svelte';
@@ -47,6 +49,7 @@
   const machine = $derived<Machine | undefined>(
     stored.value && {
       ...stored.value,
+      ...lifecycleOf(listed),
       uuid,
       address: listed?.address,
       addresses6: listed?.addresses6,
@@ -82,6 +85,9 @@
   {#if machine && !machine.locked && session.offers('write', 'machines', machine)}
     <button onclick={() => (isRenaming = true)}>Rename…</button>
   {/if}
+  {#if stored.problem?.status === 404 && session.offers('write', 'machines')}
+    <a class="button" href={to(['objects', 'machines', name])}>Look for a deleted machine</a>
+  {/if}
 </Heading>
 
 {#if isRenaming}<RenameDialog {name} onclose={() => (isRenaming = false)} />{/if}
@@ -99,6 +105,8 @@
         <Ago time={value.locked.at} />{value.locked.reason ? `: ${value.locked.reason}` : ''}</Notice
       >
     {/if}
+    {#if listed?.maintenance}<OutOfService title="In maintenance" note={listed.maintenance} />{/if}
+    {#if listed?.retired}<OutOfService title="Retired" note={listed.retired} />{/if}
     {#if value.claim}<Claim claim={value.claim} />{/if}
     {#if listed?.run}<Run name={value.name} run={listed.run} />{/if}
     {#if tab !== 'boot'}

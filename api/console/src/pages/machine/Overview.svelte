@@ -6,7 +6,7 @@
   import Notice from '../../parts/Notice.svelte';
   import Said from '../../parts/Said.svelte';
   import { labelWord } from '../../site/filter';
-  import { detailOf, isOpen, stateOf, usesOf, type Machine } from '../../site/machine';
+  import { detailOf, installedOs, isOpen, stateOf, usesOf, type Machine } from '../../site/machine';
   import { query } from '../../site/query.svelte';
   import { to } from '../../site/route.svelte';
   import { session } from '../../site/session.svelte';
@@ -29,8 +29,9 @@
   }
 
   const { machine, profiles, problems, on, onboot }: Props = $props();
-  const { uuid, install } = $derived(machine);
+  const { uuid, install, disk } = $derived(machine);
   const state = $derived(stateOf(machine));
+  const hasFailedInstall = $derived(install?.phase === 'failed' && (state === 'failed' || state === 'maintenance'));
   const hasReported = $derived(machine.steps?.some((it) => it.fact === 'reported'));
   const report = query(() => hasReported && (() => read('/machines/{key}/report', { $: uuid })), { on: () => on() });
   const plan = query(() => () => read('/boot/explain', { machine: uuid }), { on: () => on(), restMs: 1000 });
@@ -62,7 +63,7 @@
     {#each problems as text (text)}<p><Said {text} /></p>{/each}
   </details>
 {/if}
-{#if state === 'failed' && install}
+{#if hasFailedInstall && install}
   <Notice tone="failed">
     <strong>The install of {install.bootenv} failed <Ago time={install.ended_at} />.</strong>
     <Said text="{install.why ?? ''}." />
@@ -76,13 +77,13 @@
     <strong>The install of {install.bootenv} is suspended.</strong>
     It was requested before a restore, and may have finished since the backup. Request it again, or cancel it.
   </Notice>
-{:else if state === 'used' && !machine.claim}
-  <Notice tone="good"><strong>In use:</strong> <Said text="{usesOf(machine).join(', ')}." /></Notice>
 {:else if state === 'late' && !ofBoot.length}
   <Notice tone="late">
     <strong>The last sign of this machine came <Ago time={detailOf(machine).since} />.</strong>
     It began to boot and has not been heard from since. See its console.
   </Notice>
+{:else if usesOf(machine).length && !machine.claim}
+  <Notice tone="good"><strong>In use:</strong> <Said text="{usesOf(machine).join(', ')}." /></Notice>
 {/if}
 
 <div class="columns">
@@ -144,7 +145,7 @@
         {/snippet}
       </Loaded>
     </section>
-    {#if report.value && !(state === 'failed' && report.value.at >= (install?.ordered_at ?? ''))}
+    {#if report.value && !(hasFailedInstall && report.value.at >= (install?.ordered_at ?? ''))}
       <section class="stack">
         <h2>Its last report <span class="muted since"><Ago time={report.value.at} /></span></h2>
         <pre>{report.value.body || '(empty)'}</pre>
@@ -153,6 +154,13 @@
     <section class="stack">
       <h2>About it</h2>
       <dl>
+        {#if disk}
+          <dt>OS disk</dt>
+          <dd>
+            {installedOs(machine) ?? disk.contents.replace('_', ' ')}
+            {#if disk.since}<span class="muted">· <Ago time={disk.since} /></span>{/if}
+          </dd>
+        {/if}
         {#if install}
           <dt>Install</dt>
           <dd>

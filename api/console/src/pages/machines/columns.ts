@@ -4,7 +4,7 @@ import type { Snippet } from 'svelte';
 import type { Column } from '../../parts/table';
 import type { Detailed } from '../../site/filter';
 import { joined } from '../../site/hardware';
-import { addressesOf, STATES, detailOf, installedOs, stateOf } from '../../site/machine';
+import { addressesOf, STATES, detailOf, installedOs, stateOf, usesOf } from '../../site/machine';
 import { powerOf } from '../../site/power';
 import { CLAIMS } from '../pools/columns';
 
@@ -19,8 +19,12 @@ const URGENCY = Object.keys(STATES);
 
 export const pairsOf = ({ labels }: Detailed) => Object.entries(labels ?? {}).map((pair) => pair.join('='));
 
-/** The OS has a column of its own. */
-export const listedDetail = (machine: Detailed) => (stateOf(machine) === 'installed' ? '' : detailOf(machine).text);
+/** Of a machine at rest, the list says who uses it. Its OS has a column of its own. */
+export function listedDetail(machine: Detailed): string {
+  const { text } = detailOf(machine);
+  if (!['installed', 'erased', 'unknown', 'netboot'].includes(stateOf(machine))) return text;
+  return usesOf(machine).join(', ').replaceAll('`', '') || (text === installedOs(machine) ? '' : text);
+}
 
 const EXTRAS: Column<Detailed>[] = [
   { id: 'description', title: 'Description', text: (it) => it.description },

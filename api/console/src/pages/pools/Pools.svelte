@@ -2,6 +2,7 @@
 <script lang="ts">
   import { read } from '../../api/request';
   import { release } from '../../change/claims';
+  import { sparing } from '../../change/maintenance';
   import { propose } from '../../change/plan.svelte';
   import PooledActions from '../../change/PooledActions.svelte';
   import Chosen from '../../parts/Chosen.svelte';
@@ -37,7 +38,7 @@
   // Nothing is released that the search hides.
   const chosen = $derived(selection.of(shown, key));
   const releasable = $derived(chosen.filter(isReleasable).map((it) => it.machine));
-  const review = () => propose({ ...release(releasable), after: () => selection.clear() });
+  const review = () => propose({ ...sparing(releasable, release, chosen.length), after: () => selection.clear() });
 </script>
 
 <Heading title="Machine pools" />
@@ -74,7 +75,7 @@
 </Loaded>
 {#if chosen.length}
   <Chosen many={chosen.length} onclear={() => selection.clear()}>
-    <PooledActions items={chosen} />
+    <PooledActions items={chosen} chosen={chosen.length} />
     {#if mayRelease && releasable.length}<button onclick={review}>Release…</button>{/if}
   </Chosen>
 {/if}

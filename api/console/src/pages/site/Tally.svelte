@@ -1,12 +1,12 @@
 <!-- How many machines are in each state. Each count leads to its machines. -->
 <script lang="ts">
   import Status from '../../parts/Status.svelte';
-  import { STATES, stateOf, type Machine } from '../../site/machine';
+  import { STATES, stateOf, type Machine, type State } from '../../site/machine';
   import { to } from '../../site/route.svelte';
   import { groupBy, number } from '../../site/words';
 
-  const ALWAYS = ['installed', 'ordered', 'installing', 'late', 'failed'] as const;
-  const IF_ANY = ['used', 'stuck', 'held', 'suspended', 'asking', 'broken', 'working', 'unconfirmed'] as const;
+  const ALWAYS: State[] = ['installed', 'pending', 'installing', 'late', 'failed'];
+  const IF_ANY = (Object.keys(STATES) as State[]).filter((state) => !ALWAYS.includes(state));
 
   const { machines }: { machines: Machine[] } = $props();
   const counts = $derived(new Map(groupBy(machines, stateOf)));

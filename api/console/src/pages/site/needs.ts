@@ -25,9 +25,9 @@ const OF_MACHINES = [
     search: 'is:failed',
     holds: (it: Machine) => stateOf(it) === 'failed',
     severity: 'error',
-    what: 'failed to install',
-    meaning: 'such a machine boots from its own disk',
-    next: 'read its report, fix the cause, and request the install again',
+    what: 'failed',
+    meaning: 'an install, an erase or a workflow of a pool has not succeeded on such a machine',
+    next: 'read why on its page, fix the cause, and try again',
   },
   {
     search: 'is:late',

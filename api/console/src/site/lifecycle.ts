@@ -1,0 +1,23 @@
+// The fields in which nodes say where a machine stands. Only searches have them.
+
+/** Who has taken a machine out of service. */
+export interface ServiceNote {
+  reason: string;
+  at: string;
+  by: string;
+}
+
+/** An older node gives none of these. */
+export type Lifecycle = {
+  status?: string;
+  status_reason?: string;
+  disk?: { contents: string; bootenv?: string | null; since?: string | null };
+  maintenance?: ServiceNote | null;
+  retired?: ServiceNote | null;
+};
+
+export function lifecycleOf({ status, status_reason, disk, maintenance, retired }: Lifecycle = {}): Lifecycle {
+  return { status, status_reason, disk, maintenance, retired };
+}
+
+export const LIFECYCLE_FIELDS = Object.keys(lifecycleOf());
