@@ -3,7 +3,9 @@
 use muster_model::access::{Rule, Scope};
 use muster_model::{ObjectKind, Role};
 use muster_types::Problem;
-use muster_types::fields::{ADDED, CLAIM, FIRMWARE, HARDWARE, HEALTH, INSTALL, LOCKED, POWER};
+use muster_types::fields::{
+    ADDED, CLAIM, FIRMWARE, HARDWARE, HEALTH, INSTALL, LOCKED, MAINTENANCE, POWER, RETIRED,
+};
 use muster_types::nearest::advice;
 use serde_json::{Map, Value};
 
@@ -11,8 +13,18 @@ use super::findings::LISTED_MAX;
 use crate::shapes;
 
 /// What belongs to a machine, and counts as a field of it in rules.
-const MACHINE_PARTS: [&str; 9] = [
-    INSTALL, LOCKED, CLAIM, POWER, HARDWARE, HEALTH, FIRMWARE, "report", "timeline",
+const MACHINE_PARTS: [&str; 11] = [
+    INSTALL,
+    LOCKED,
+    CLAIM,
+    POWER,
+    HARDWARE,
+    HEALTH,
+    FIRMWARE,
+    "report",
+    "timeline",
+    MAINTENANCE,
+    RETIRED,
 ];
 
 /// Turns selectors that are written as text into maps, and refuses limits without a value.

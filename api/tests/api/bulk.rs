@@ -1,7 +1,6 @@
 //! Changes of many objects by a selector.
 
-use muster_storage::Command;
-use muster_storage::model::{Attempt, Status, Verdict};
+use muster_storage::model::Status;
 use serde_json::{Value, json};
 
 use crate::common::Api;
@@ -88,34 +87,7 @@ async fn a_repeated_order_does_not_wipe_a_machine_that_has_finished() {
     let path = "bulk/machines/install";
     let mut body = json!({"select": {"label": "rack=r1"}, "bootenv": "deb"});
     assert_eq!(counts(&api, path, &body).await, [2, 0, 0, 0]);
-    let install = api
-        .cluster
-        .read(|state| state.install(state.machine("m1")?.uuid).cloned())
-        .unwrap();
-    let (machine, node) = (install.machine, api.cluster.node_id());
-    let attempt = |number| Attempt {
-        order: install.order,
-        number,
-    };
-    api.propose(Command::OpenAttempt {
-        machine,
-        read: attempt(0),
-        started: false,
-        node,
-    })
-    .await;
-    let verdict = Some(Verdict {
-        attempt: attempt(1),
-        status: Status::Done,
-    });
-    api.propose(Command::Report {
-        machine,
-        body: String::new(),
-        verdict,
-        node: None,
-    })
-    .await;
-
+    api.finish_install("m1", Status::Done, "").await;
     assert_eq!(counts(&api, path, &body).await, [0, 2, 0, 0]);
     assert_eq!(api.names("phase=installed").await, "m1");
     body["reinstall"] = true.into();

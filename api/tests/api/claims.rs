@@ -11,7 +11,7 @@ const KEY: &str =
     "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIGvtZgmKrbmPVWEL9xlz1s+HusWY/hX9ShygBXZvKnWG ana";
 
 /// The pool `ci` with the machines `m1` to `mN`, and one more machine outside it. A release ends when a person says yes.
-async fn site(count: usize) -> Api {
+pub async fn site(count: usize) -> Api {
     let api = Api::with_machines(count + 1).await;
     let workflow = json!({"kind": "workflow", "name": "release", "steps": [{"approve": "Clean?"}]});
     api.apply(&json!([workflow])).await.expect(200);
@@ -58,7 +58,7 @@ async fn free(api: &Api, holder: &str) {
     }
 }
 
-async fn claimer(api: &Api, name: &str) -> String {
+pub async fn claimer(api: &Api, name: &str) -> String {
     let rules = json!([{"verbs": ["claim"], "kinds": ["pools"], "names": ["ci"], "limit": 2}]);
     api.robot(name, rules).await
 }

@@ -195,3 +195,26 @@ async fn a_repeated_request_lists_the_same_machines() {
         assert_eq!((&job["id"], skipped(&job).as_str()), (&json!(1), expected));
     }
 }
+
+#[tokio::test]
+async fn the_job_records_that_it_has_left_out_a_machine_in_maintenance() {
+    let api = site().await;
+    api.post(
+        "/api/v1/bulk/machines/maintenance",
+        &json!({"select": {"keys": ["m2"]}}),
+    )
+    .await
+    .expect(200);
+    let mut request = order("t", &["m1", "m2", "m3"]);
+    request["skip"] = json!(["m3"]);
+    api.post("/api/v1/jobs", &request).await.expect(200);
+    assert_eq!(
+        skipped(&api.get("/api/v1/jobs/1").await.json()),
+        "m2=maintenance m3=unknown"
+    );
+
+    let by_name = api
+        .post("/api/v1/jobs", &json!({"run": "t", "machines": ["m2"]}))
+        .await;
+    assert_eq!(machines_of(&api, &by_name.expect(200).json()).await, "m2");
+}

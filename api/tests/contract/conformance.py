@@ -46,6 +46,7 @@ UNUSE = ("PUT", "bootenvs/debian", {})
 OFFER = ("POST", "pooled/offer", {"pool": "ci", "machines": ["m1"]})
 CLAIM = ("POST", "claims", {"pool": "ci", "holder": "build-42"})
 WITH_CLAIM = ["release_machines", "finish_claim", "extend_claim", "transfer_claims", "list_claims", "list_pooled"]
+WITH_CLAIM += ["rebuild_claim"]
 # What must be done before an example can succeed, or has something to show.
 BEFORE = {
     **dict.fromkeys(["get_install", "cancel_install", "explain_boot", "get_machine"], [INSTALL]),
@@ -54,6 +55,7 @@ BEFORE = {
     "cancel_power": [("POST", "machines/m1/power", {"action": "on"})],
     "get_hardware": [("POST", f"discovered/{NEW_MAC}/accept", {"same_as": "m1"})],
     "unlock_machine": [("PUT", "machines/m1/lock", {})],
+    **dict.fromkeys(["list_deleted_secrets", "purge_deleted_secrets"], [UNRESERVE, ("DELETE", "machines/m1", None)]),
     "withdraw_machines": [OFFER],
     **dict.fromkeys(WITH_CLAIM, [CLAIM]),
     "get_console_host_key": [("PATCH", "machines/m1", {"bmc": None})],
@@ -141,7 +143,7 @@ class Tester:
         if name in ["apply_bios", "update_firmware"]:
             node.name_redfish_bmc()
             node.call("PUT", f"{API}/artifacts/firmware/bios.bin", data=FILE)
-        if name.endswith("_console"):
+        if name.endswith(("_console", "_deleted_secrets")):
             node.name_controller()
         if name.endswith(("order_job", "exec_job", "_agent")):
             node.enroll()

@@ -155,6 +155,8 @@ class Node:
             self.call("POST", f"{API}/jobs/{job['id']}/steer", json={"action": "cancel"})
         for path in ["machines/m1/lock", "machines/m1/install", "machines/m1/power"]:
             self.call("DELETE", f"{API}/{path}", check=False)
+        for verb, change in [("maintenance", "end"), ("retire", "undo")]:
+            self.call("POST", f"{API}/bulk/machines/{verb}", json={"select": {"where": "maintenance or retired"}, change: True})
         self.empty_pools()
         self.call("PUT", f"{API}/settings/cluster", json=SETTINGS)
         self.call("PUT", self.example_path("artifacts"), data=FILE)

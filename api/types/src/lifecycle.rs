@@ -75,7 +75,7 @@ pub struct RetireAll {
 
 /// Deleted machines whose secrets are no longer needed.
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
-#[schemars(example = json!({"machines": ["m9"]}))]
+#[schemars(example = json!({"machines": ["m1"]}))]
 #[serde(deny_unknown_fields)]
 pub struct SecretPurge {
     /// The names or UUIDs that they had.
@@ -128,7 +128,7 @@ answers! {
     /// The secrets that are kept of a deleted machine.
     pub struct DeletedSecrets {
         /// The name that it had.
-        pub machine: String = "m9",
+        pub machine: String = "m1",
         /// The UUID that it had.
         pub uuid: String = UUID,
         /// The fields that had them.

@@ -140,3 +140,71 @@ fn a_new_pool_gets_the_default_workflow_and_a_failed_release_is_told() {
         "{findings}"
     );
 }
+
+#[test]
+fn machines_in_maintenance_and_retired_ones_are_not_claimed() {
+    let (user, _site) = offered();
+    user.done("machines maintenance start m10 --reason DIMM");
+    user.done("machines retire m11");
+    user.check("machines list", 0, "maintenance");
+    user.check(
+        "machines claim --pool ci --holder db --count 2",
+        4,
+        "1 in maintenance, 1 retired",
+    );
+    user.check(
+        "run ask -l rack=r1",
+        0,
+        "skipping m10: it is in maintenance",
+    );
+    user.check("jobs get 1", 0, "Skipped m10");
+    user.done("jobs approve 1");
+
+    user.done("machines maintenance end -l rack=r1 --yes");
+    user.done("machines retire m11 --undo");
+    user.done("machines claim --pool ci --holder db --count 3");
+}
+
+#[test]
+fn a_claim_waits_for_the_claim_workflow_and_tells_of_its_failure() {
+    let (user, _site) = offered();
+    fs::write(
+        user.path("pool.yaml"),
+        format!("{POOL}claim_workflow: ask\n"),
+    )
+    .unwrap();
+    user.done("apply -f pool.yaml");
+    user.check("machines claim --pool ci --holder db", 0, "preparing");
+    user.check(
+        "machines claim --pool ci --holder db --wait --timeout 1s",
+        7,
+        "goes on",
+    );
+    user.done("jobs approve 1");
+    user.done("machines claim --pool ci --holder db --wait");
+
+    user.done("machines claim --pool ci --holder web");
+    user.done("jobs cancel 2");
+    user.check(
+        "machines claim --pool ci --holder web --wait",
+        6,
+        "m11 was not handed over",
+    );
+}
+
+#[test]
+fn a_release_by_holder_spares_a_machine_that_was_withdrawn_since() {
+    let (user, _site) = offered();
+    user.done("machines claim --pool ci --holder db");
+    user.done("machines release --holder db");
+    user.done("jobs cancel 1");
+    user.done("machines withdraw m10");
+    user.check(
+        "machines release --holder db",
+        0,
+        "an operator has withdrawn it",
+    );
+    user.check("jobs get 2", 3, "does not exist");
+    user.done("machines release m10");
+    user.check("jobs get 2", 0, "m10");
+}

@@ -56,9 +56,13 @@ pub fn overwritten(state: &State, machine: Uuid) -> PlannedMachine {
             PlannedEffect::LosesOs,
             format!("{}, installed on {day}", disk.os().unwrap_or_default()),
         ),
-        DiskContents::PartlyWritten => {
-            (PlannedEffect::New, "its disk is partly written".to_owned())
-        }
+        DiskContents::PartlyWritten => match &disk.former_os {
+            Some(os) => (
+                PlannedEffect::LosesOs,
+                format!("its disk is partly written, and may still have {os}"),
+            ),
+            None => (PlannedEffect::New, "its disk is partly written".to_owned()),
+        },
         DiskContents::Erased => (PlannedEffect::New, "its disk is erased".to_owned()),
         DiskContents::Unknown => (
             PlannedEffect::New,

@@ -377,7 +377,7 @@ impl Bundle<'_> {
             for (sent, object) in self.sent.iter().zip(&mut objects) {
                 prepared
                     .told
-                    .extend(self.sources.keep_purposes(state, sent.index, object));
+                    .extend(self.sources.keep_purposes(state, sent, object));
             }
         });
         permit::objects(app, rights, &objects, PutMode::Apply)?;

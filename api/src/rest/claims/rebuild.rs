@@ -34,6 +34,7 @@ pub(super) async fn rebuild(
         holder: claim.holder.clone(),
         pool: claim.pool.clone(),
         id: claim.id,
+        read: Some(claim.inputs_changed.unwrap_or(claim.id)),
         machines,
         bootenv: bootenv
             .ok_or_else(|| Problem::invalid("bootenv", "is needed, because the claim has none"))?,
@@ -41,7 +42,10 @@ pub(super) async fn rebuild(
         ..RebuildOrder::default()
     };
     permit::command(&app, rights, &command(&order))?;
+    app.cluster
+        .read(|state| check_kept_user_data(state, &claim, &asked))?;
     let (values, mut warnings) = new_values(&app, rights, &claim, &asked)?;
+    warnings.extend(app.cluster.read(|state| other_installs(state, &order)));
     (order.params, order.sealed) = inputs::sealed(
         &app,
         &claim.holder,
@@ -149,6 +153,55 @@ fn targets(
     Ok((machines, plan))
 }
 
+/// The user data for a final file, such as the keys of a Talos cluster, must not become the metadata of another OS.
+fn check_kept_user_data(
+    state: &muster_storage::State,
+    claim: &MachineClaim,
+    asked: &Rebuild,
+) -> Result<(), Problem> {
+    const NAME: &str = MachineClaim::USER_DATA;
+    let is_kept = claim.sealed.contains_key(NAME)
+        && !asked.replace
+        && asked.user_data.is_none()
+        && !asked.params.contains_key(NAME);
+    let new = asked
+        .bootenv
+        .as_ref()
+        .or(claim.bootenv.as_ref())
+        .and_then(|name| state.bootenv(name));
+    let mut held = state
+        .held_by(&claim.holder)
+        .filter(|pooled| pooled.pool == claim.pool);
+    if is_kept
+        && new.is_some_and(|bootenv| bootenv.final_file.is_none())
+        && held.any(|pooled| state.is_final_file_secret(pooled.machine, NAME))
+    {
+        return Err(Problem::invalid(
+            "user_data",
+            "that of the claim is the configuration of its present OS; give new user data, or add --replace",
+        ));
+    }
+    Ok(())
+}
+
+/// Inputs belong to the whole claim, so they also reach the installs that a rebuild does not request.
+fn other_installs(state: &muster_storage::State, order: &RebuildOrder) -> Vec<String> {
+    state
+        .held_by(&order.holder)
+        .filter(|pooled| pooled.pool == order.pool && !order.machines.contains(&pooled.machine))
+        .filter(|pooled| {
+            pooled.handover.is_some() || state.active_install(pooled.machine).is_some()
+        })
+        .filter_map(|pooled| state.machine_with_uuid(pooled.machine))
+        .map(|machine| {
+            format!(
+                "machine `{}` is not rebuilt, but its unfinished install gets the same inputs",
+                machine.name
+            )
+        })
+        .collect()
+}
+
 /// All inputs that the claim will have, and the warnings about the new ones.
 fn new_values(
     app: &App,
@@ -163,9 +216,10 @@ fn new_values(
         &asked.ssh_keys,
         asked.user_data.as_deref(),
     )?;
-    let mut values = Values::new();
-    if !asked.replace {
-        values.extend(claim.params.clone());
+    let mut values = claim.params.clone();
+    if asked.replace {
+        values.retain(|name, _| MachineClaim::DISK_PARAMS.contains(&name.as_str()));
+    } else {
         values.extend(inputs::opened(app, claim)?);
     }
     values.extend(given);

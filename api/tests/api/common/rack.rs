@@ -1,6 +1,7 @@
 //! A site with numbered machines, and ways to look at it.
 
 use muster_storage::command::Bind;
+use muster_storage::model::{Attempt, Status, Verdict};
 use muster_storage::{Command, State};
 use serde_json::{Value, json};
 
@@ -76,6 +77,37 @@ impl Api {
         )
         .await
         .expect(201);
+    }
+
+    /// The machine boots its installer, which reports.
+    pub async fn finish_install(&self, name: &str, status: Status, report: &str) {
+        let install = self
+            .cluster
+            .read(|state| state.install(state.machine(name)?.uuid).cloned())
+            .unwrap();
+        let (machine, node) = (install.machine, self.cluster.node_id());
+        let attempt = |number| Attempt {
+            order: install.order,
+            number,
+        };
+        self.propose(Command::OpenAttempt {
+            machine,
+            read: attempt(0),
+            started: false,
+            node,
+        })
+        .await;
+        let verdict = Some(Verdict {
+            attempt: attempt(1),
+            status,
+        });
+        self.propose(Command::Report {
+            machine,
+            body: report.to_owned(),
+            verdict,
+            node: None,
+        })
+        .await;
     }
 
     pub async fn change(&self, name: &str, fields: Value) {

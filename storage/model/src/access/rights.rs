@@ -189,9 +189,11 @@ impl Rights {
         };
         self.may(Verb::Read, &Target::all(Scope::MACHINES).field(JOBS))
             || state.job(job).is_some_and(|(job, _)| {
-                job.skipped
-                    .iter()
-                    .all(|skipped| state.machine_with_uuid(skipped.machine).is_none_or(reads))
+                job.ordered_by.0 == self.user
+                    || job
+                        .skipped
+                        .iter()
+                        .all(|skipped| state.machine_with_uuid(skipped.machine).is_none_or(reads))
             }) && state
                 .runs(job)
                 .all(|it| state.machine_with_uuid(it.machine).is_some_and(reads))

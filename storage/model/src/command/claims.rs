@@ -112,6 +112,8 @@ pub struct RebuildOrder {
     pub pool: String,
     /// Its id. Any other claim is refused.
     pub id: Revision,
+    /// If set, the rebuild is refused if the claim has got other inputs after this revision.
+    pub read: Option<Revision>,
     /// Those of its machines that are installed.
     pub machines: Vec<Uuid>,
     /// The bootenv that installs them.

@@ -8,7 +8,7 @@ use serde_json::Value;
 use uuid::Uuid;
 
 use crate::state::Owner;
-use crate::{Actor, Mac, Revision, Sealed, Timestamp};
+use crate::{Actor, INSTALL_DISK, Mac, Revision, Sealed, Timestamp};
 
 const DAY_SECS: u64 = 24 * 3600;
 
@@ -53,12 +53,15 @@ pub struct Pooled {
     /// An offer clears it, as does a later claim that ends installed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub failed_install: Option<String>,
-    /// Set while it is held, and the claim workflow of its pool has not succeeded. Since schema 8, as is the next field.
+    /// Set while it is held, and the claim workflow of its pool has not succeeded. Since schema 8, as are the next fields.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub handover: Option<Handover>,
     /// Whether an install was requested for it after its release had failed.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_reused: bool,
+    /// Whether its holder waits for an operator after a restore. An upgrade stops no holder of an earlier restore.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub needs_confirmation: bool,
 }
 
 /// What a claim still has to do for a machine when the claim workflow has succeeded.
@@ -134,6 +137,9 @@ pub struct MachineClaim {
     /// When it ends by itself. Since schema 7.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub expiry: Option<ClaimExpiry>,
+    /// The revision at which it last got new inputs. Since schema 8.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub inputs_changed: Option<Revision>,
 }
 
 /// When a claim expires. Since schema 7.
@@ -236,6 +242,9 @@ impl MachineClaim {
 
     /// The most that a claim may [`cost`](crate::cost()). Clouds allow 16 to 256 KiB of user data.
     pub const COST_MAX: u64 = 1 << 20;
+
+    /// The params that say which disks an installer writes. A rebuild cannot change them.
+    pub const DISK_PARAMS: [&str; 2] = [INSTALL_DISK, "install-layout-hook"];
 
     /// The place for which a secret of a claim is encrypted.
     pub fn place(holder: &str, param: &str) -> String {

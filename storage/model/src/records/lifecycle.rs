@@ -53,6 +53,9 @@ pub struct DiskState {
     pub bootenv: Option<String>,
     /// Since when.
     pub since: Option<Timestamp>,
+    /// While it is partly written: the OS that it had. An installer or an erase may stop before it writes anything.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub former_os: Option<String>,
 }
 
 /// What a disk has.
@@ -91,6 +94,9 @@ pub struct DeletedMachine {
     pub revision: Revision,
     /// When it was deleted.
     pub at: Timestamp,
+    /// Whether a prune has deleted it, and it has not come back yet.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_pruned: bool,
     /// Its name, for which the secrets are encrypted.
     pub name: String,
     /// Its MACs, by which it is recognised if it is created anew.

@@ -109,6 +109,12 @@ impl State {
         })
     }
 
+    /// Whether the new version of a machine has a purpose that the known one lacks.
+    pub fn gains_purpose(&self, known: &Machine, new: &Machine) -> bool {
+        self.purposes_of(new)
+            .any(|used| !self.purposes_of(known).any(|present| present == used))
+    }
+
     /// The marks of the purposes that name the workflow of this job as their own, or a workflow inside it.
     fn purposes_served_by(&self, job: &Job) -> Vec<&str> {
         let (mut open, mut workflows) = (vec![&job.name], BTreeSet::new());

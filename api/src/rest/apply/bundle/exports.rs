@@ -7,6 +7,8 @@ use muster_storage::model::{Machine, Object, ObjectKind};
 use muster_types::headers::{EXPORT_HEADER, FILES_HEADER, FROM_EXPORT, Files, ORIGINS_HEADER};
 use muster_types::{Code, Problem};
 
+use crate::rest::apply::problems::Sent;
+
 /// Where the objects of a request come from, as far as the client says so.
 #[derive(Clone)]
 pub struct Sources {
@@ -22,21 +24,19 @@ impl Sources {
         Ok(Self { files, origins })
     }
 
-    /// Gives the object at this position of the request its present purposes, if it is an exported machine.
-    pub fn keep_purposes(
-        &self,
-        state: &State,
-        position: usize,
-        object: &mut Object,
-    ) -> Vec<Warning> {
-        let is_exported =
-            self.files.are_export || self.origins.name_at(position) == Some(FROM_EXPORT);
-        let (Object::Machine(machine), true) = (object, is_exported) else {
+    /// Gives an object of the request its present purposes, if it is an exported machine.
+    pub fn keep_purposes(&self, state: &State, sent: &Sent, object: &mut Object) -> Vec<Warning> {
+        let Object::Machine(machine) = object else {
             return Vec::new();
         };
         let Some(present) = state.get::<Machine>(&machine.name) else {
             return Vec::new();
         };
+        let is_exported =
+            self.files.are_export || self.origins.name_at(sent.index) == Some(FROM_EXPORT);
+        if !is_exported && !looks_like_old_export(state, sent, machine, present) {
+            return Vec::new();
+        }
         let warning = |text| Warning {
             kind: ObjectKind::Machine,
             key: present.name.clone(),
@@ -48,6 +48,16 @@ impl Sources {
             .map(warning)
             .collect()
     }
+}
+
+/// An export in JSON, or of an older client, has no comment that marks it. But unlike a file that people write, it has the
+/// machine's UUID. That counts if it would bring back a purpose that a release may have ended.
+fn looks_like_old_export(state: &State, sent: &Sent, machine: &Machine, present: &Machine) -> bool {
+    let is_copy = sent
+        .draft
+        .as_ref()
+        .is_ok_and(|draft| draft.fields.contains_key("uuid") && draft.read_at.is_none());
+    is_copy && state.tenancy(present.uuid).is_some() && state.gains_purpose(present, machine)
 }
 
 fn read_files(headers: &HeaderMap, name: &str) -> Result<Files, Problem> {

@@ -203,7 +203,7 @@ impl State {
                 if let Some(new) = new {
                     self.recognise_unerased(context, new);
                     if old.is_none() {
-                        self.recognise_deleted(new.uuid);
+                        self.recognise_deleted(new);
                     }
                 }
             }

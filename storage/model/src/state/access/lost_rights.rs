@@ -208,6 +208,8 @@ impl State {
         }
         if let Some(install) = self.active_install(machine).cloned()
             && install.phase == InstallPhase::Armed
+            // A person decides about one from before a restore.
+&& !(install.is_suspended() && self.supports(Feature::GuardedClaims))
             && has_lost(self, &install.ordered_by, Verb::Install)
         {
             let said = why(&install.ordered_by);

@@ -158,9 +158,14 @@ impl State {
         if brings_nothing || brings_the_same {
             return Ok(());
         }
+        let rebuild = if self.supports(Feature::GuardedClaims) {
+            ", or `muster machines rebuild` to keep the machines"
+        } else {
+            ""
+        };
         Err(Rejection::Conflict(format!(
             "`{holder}` has claimed with another OS or other params; choose another holder, or run \
-             `muster machines release --holder {holder}` first"
+             `muster machines release --holder {holder}` first{rebuild}"
         )))
     }
 

@@ -11,9 +11,8 @@ impl State {
     pub fn why_operator_releases(&self, pooled: &Pooled) -> Option<&'static str> {
         Some(match pooled.phase {
             _ if !self.supports(Feature::GuardedClaims) => return None,
-            PoolPhase::Held | PoolPhase::Failed if pooled.is_restored => {
-                "its claim is from before a restore"
-            }
+            PoolPhase::Held if pooled.needs_confirmation => "its claim is from before a restore",
+            PoolPhase::Failed if pooled.is_restored => "its release is from before a restore",
             PoolPhase::Failed if pooled.is_withdrawn => "an operator has withdrawn it",
             PoolPhase::Failed if pooled.is_reused || self.has_purpose(pooled.machine) => {
                 "it has got another use"
@@ -24,7 +23,7 @@ impl State {
 
     /// Why the holder of a machine can only read it for now.
     pub fn why_holder_waits(&self, pooled: &Pooled) -> Option<String> {
-        if self.awaits_confirmation(pooled) {
+        if pooled.needs_confirmation {
             let (holder, user) = pooled.holder.as_ref().zip(pooled.user.as_ref())?;
             return Some(format!(
                 "the claim of `{holder}` is from before a restore, and its machines may have another user by now; \
@@ -35,16 +34,11 @@ impl State {
         pooled.handover.map(|_| format!("the claim workflow of pool `{}` has not succeeded yet; see `muster machines claims`", pooled.pool))
     }
 
-    /// Whether a machine is held by a claim from before a restore.
-    pub(in crate::state) fn awaits_confirmation(&self, pooled: &Pooled) -> bool {
-        self.supports(Feature::GuardedClaims) && pooled.is_held() && pooled.is_restored
-    }
-
     /// Refuses a request of a claim from before a restore.
     pub(super) fn check_confirmed(&self, pooled: &Pooled) -> Result<(), Rejection> {
         let why = self
             .why_holder_waits(pooled)
-            .filter(|_| self.awaits_confirmation(pooled));
+            .filter(|_| pooled.needs_confirmation);
         why.map_or(Ok(()), |why| Err(Rejection::Conflict(why)))
     }
 
@@ -64,9 +58,13 @@ impl State {
         }
     }
 
-    /// The same for the installs of an older schema. The start of a release deletes the install of the holder.
+    /// The same for the installs of an older schema.
     pub(in crate::state) fn derive_reuses(&mut self) {
-        for machine in Vec::from_iter(self.installs.keys().copied()) {
+        let later = self.installs.values().filter(|install| {
+            self.pooled(install.machine)
+                .is_some_and(|pooled| install.ordered_at >= pooled.since)
+        });
+        for machine in Vec::from_iter(later.map(|install| install.machine)) {
             self.note_reuse(machine);
         }
     }

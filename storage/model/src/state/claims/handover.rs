@@ -4,9 +4,10 @@
 use uuid::Uuid;
 
 use super::release::in_one_line;
+use crate::access::{ADMIN, Rights};
 use crate::command::{ClaimOrder, JobOrder, Rejection};
 use crate::state::table::{Context, State};
-use crate::{Actor, Handover, Machine, MachinePool, Pooled, Run, RunPhase};
+use crate::{Actor, Handover, Machine, MachineClaim, MachinePool, Pooled, Run, RunPhase};
 
 /// A claim gives up when the workflow cannot run on so many machines. Each try plans a job.
 const UNFIT_MAX: usize = 100;
@@ -97,7 +98,7 @@ impl State {
         let why = match run.phase {
             RunPhase::Done => match self.hand_over(context, &pooled) {
                 Ok(()) => return,
-                Err(why) => format!("the claim cannot start it: {}", in_one_line(&why)),
+                Err(why) => format!("{}; repeat the claim when that is fixed", in_one_line(&why)),
             },
             // The holder reads this, so it has nothing that the script has said.
             phase if phase.is_stuck() || !phase.is_open() => {
@@ -111,11 +112,43 @@ impl State {
         self.write_pooled(context, Pooled { why, ..pooled });
     }
 
+    /// The run of a claim workflow that has succeeded, if the machine could not be handed over afterwards.
+    pub(super) fn finished_preparation(&self, pooled: &Pooled) -> Option<Run> {
+        let run = self.run_of(pooled.handover.and(pooled.job)?, pooled.machine)?;
+        (run.phase == RunPhase::Done).then(|| Run::clone(run))
+    }
+
+    /// Tries such machines again, when their claim is repeated.
+    pub(super) fn retry_handovers(&mut self, context: Context<'_>, claim: &MachineClaim) {
+        for pooled in self.rows_of_claim(claim) {
+            if let Some(run) = self.finished_preparation(&pooled) {
+                self.follow_handover(context, &run, pooled);
+            }
+        }
+    }
+
+    /// Refuses a handover for what has happened while the workflow ran.
+    fn check_handover(&self, pooled: &Pooled, user: &str) -> Result<(), Rejection> {
+        self.check_confirmed(pooled)?;
+        let may_claim = user == ADMIN
+            || Rights::of_user(self, user).is_some_and(|rights| rights.holds_or_manages(pooled));
+        match self.maintenance(pooled.machine) {
+            Some(_) => Err(Rejection::Conflict(
+                "the machine is in maintenance".to_owned(),
+            )),
+            None if may_claim => Ok(()),
+            None => Err(Rejection::Conflict(format!(
+                "user `{user}` may no longer claim from this pool"
+            ))),
+        }
+    }
+
     fn hand_over(&mut self, context: Context<'_>, pooled: &Pooled) -> Result<(), Rejection> {
         let machine = pooled.machine;
         let Some((claim, handover)) = self.claim_of(machine).cloned().zip(pooled.handover) else {
             return Ok(());
         };
+        self.check_handover(pooled, &claim.user.0)?;
         let of_holder = Context {
             actor: &claim.user,
             ..context

@@ -41,6 +41,7 @@ impl State {
             Some(known) => known,
             None => self.add_claim(context, order)?,
         };
+        self.retry_handovers(context, &claim);
         if !chosen.is_empty() {
             self.forget_warning(&order.holder, &order.pool);
         }
@@ -88,6 +89,7 @@ impl State {
             sealed: order.sealed.clone(),
             creation: order.creation,
             is_unfinished: order.creation.is_some(),
+            inputs_changed: None,
             expiry: self.expiry_of_order(context, order)?,
         };
         self.check_claim_cost(&claim)?;

@@ -4,7 +4,7 @@ use crate::command::{RebuildOrder, Rejection};
 use crate::rules::invalid;
 use crate::state::PAUSED;
 use crate::state::table::{Context, State};
-use crate::{INSTALL_DISK, InstallPhase, MachineClaim};
+use crate::{InstallPhase, MachineClaim};
 
 impl State {
     pub(super) fn rebuild_claim(
@@ -12,7 +12,10 @@ impl State {
         context: Context<'_>,
         order: &RebuildOrder,
     ) -> Result<(), Rejection> {
-        let claim = self.rebuilt(order)?;
+        let claim = MachineClaim {
+            inputs_changed: Some(context.revision),
+            ..self.rebuilt(order)?
+        };
         self.put_claim(claim.clone());
         let detail = format!("new inputs, with bootenv {}", order.bootenv);
         self.audit_claim(context, &claim, "rebuilt", &detail);
@@ -40,15 +43,20 @@ impl State {
                 "claim {id} of `{holder}` was released or transferred"
             ))
         })?;
+        if order.read.is_some() && known.inputs_changed > order.read {
+            return Err(Rejection::Conflict(format!(
+                "the claim of `{holder}` has just got other inputs; try again"
+            )));
+        }
         if self.is_paused() {
             return Err(Rejection::Conflict(PAUSED.to_owned()));
         }
         self.check_inputs(&order.params, &order.sealed)?;
         self.check_allowed_params(pool, &order.params, &order.sealed)?;
-        if order.params.get(INSTALL_DISK) != known.params.get(INSTALL_DISK) {
-            let problem = format!(
-                "a rebuild cannot change `{INSTALL_DISK}`, because that could erase a data disk"
-            );
+        let is_changed = |name: &&str| order.params.get(*name) != known.params.get(*name);
+        if let Some(name) = MachineClaim::DISK_PARAMS.into_iter().find(is_changed) {
+            let problem =
+                format!("a rebuild cannot change `{name}`, because that could erase a data disk");
             return Err(invalid("params", &problem));
         }
         self.check_rebuildable(order)?;

@@ -150,6 +150,7 @@ impl State {
             revision: context.revision,
             kept: BTreeSet::new(),
             is_restored: false,
+            needs_confirmation: false,
             is_reused: false,
             handover: None,
             left_in: None,
@@ -178,7 +179,10 @@ impl State {
         if !self.supports(Feature::MachineUses) || !pooled.is_held() {
             return pooled.failed_install.clone();
         }
-        if pooled.handover.is_some() && !pooled.why.is_empty() {
+        if pooled.handover.is_some()
+            && !pooled.why.is_empty()
+            && self.finished_preparation(pooled).is_none()
+        {
             return self
                 .get::<MachinePool>(&pooled.pool)?
                 .claim_workflow

@@ -102,6 +102,7 @@ impl State {
         }
         if is_new(Feature::GuardedClaims) {
             self.derive_reuses();
+            self.doubt_restored_claims(context);
         }
         self.changed(context, Action::Updated, Subject::Schema(to));
         Ok(Effect::Done)

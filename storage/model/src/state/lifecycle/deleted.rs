@@ -11,7 +11,7 @@ use crate::journal::Act;
 use crate::rules::invalid;
 use crate::state::row::{Row, RowKey};
 use crate::state::table::{Context, State};
-use crate::{DeletedMachine, Feature, Machine, Object, Revision, Timestamp};
+use crate::{DeletedMachine, Feature, Lifecycle, Machine, Object, Revision, Timestamp};
 
 /// The grace period, unless the settings have another.
 const DEFAULT_DAYS: u16 = 30;
@@ -64,6 +64,7 @@ impl State {
             lifecycle: self.lifecycle(machine.uuid),
             revision: context.revision,
             at: context.at,
+            is_pruned: false,
             name: stripped.name,
             macs: stripped.macs,
             labels: machine.labels.clone(),
@@ -79,11 +80,41 @@ impl State {
         }
     }
 
-    /// A machine that comes back with its UUID has the same disk, and is still retired or in maintenance.
-    pub(in crate::state) fn recognise_deleted(&mut self, machine: Uuid) {
-        let deletions = (machine, Revision(0))..=(machine, Revision(u64::MAX));
-        if let Some((_, last)) = self.lifecycles.deleted.range(deletions).next_back() {
-            self.put_lifecycle(last.lifecycle.clone());
+    /// Marks the deletion that a prune has just made.
+    pub(in crate::state) fn note_pruned(&mut self, context: Context<'_>, machine: Uuid) {
+        if let Some(deleted) = self.deleted_machine(machine, context.revision).cloned() {
+            self.put_deleted(DeletedMachine {
+                is_pruned: true,
+                ..deleted
+            });
+        }
+    }
+
+    /// A machine that comes back has the same disk, and is still retired. Its MACs count only after a prune, and only
+    /// once: whoever deletes a machine and adds it again, as for a new VM, wants a fresh start.
+    pub(in crate::state) fn recognise_deleted(&mut self, machine: &Machine) {
+        let (tables, first, last) = (&self.lifecycles, Revision(0), Revision(u64::MAX));
+        let by_uuid = tables
+            .deleted
+            .range((machine.uuid, first)..=(machine.uuid, last));
+        let by_mac = machine.macs.iter().flat_map(|mac| {
+            tables
+                .pruned_by_mac
+                .range((*mac, first, Uuid::nil())..=(*mac, last, Uuid::max()))
+        });
+        let newest = by_mac
+            .filter_map(|(_, revision, uuid)| self.deleted_machine(*uuid, *revision))
+            .chain(by_uuid.map(|(_, deleted)| deleted.as_ref()))
+            .max_by_key(|deleted| deleted.revision);
+        if let Some(deleted) = newest.cloned() {
+            self.put_lifecycle(Lifecycle {
+                machine: machine.uuid,
+                ..deleted.lifecycle.clone()
+            });
+            self.put_deleted(DeletedMachine {
+                is_pruned: false,
+                ..deleted
+            });
         }
     }
 
@@ -115,7 +146,10 @@ impl State {
         if !Object::Machine(known.machine()).is_but_resealed(&Object::Machine(new.machine())) {
             return Err(invalid("sealed", "only the keys of secrets may change"));
         }
-        self.put_deleted(new.clone());
+        self.put_deleted(DeletedMachine {
+            is_pruned: known.is_pruned,
+            ..new.clone()
+        });
         Ok(())
     }
 

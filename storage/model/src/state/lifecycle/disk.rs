@@ -18,17 +18,29 @@ impl State {
         bootenv: &str,
         reinstall: bool,
     ) -> Option<&'static str> {
-        match self.active_install(machine) {
+        // A new install takes the place of a suspended one, and is refused for any other.
+        let install = self
+            .active_install(machine)
+            .filter(|install| install.bootenv == bootenv || !install.is_suspended());
+        match install {
             Some(install) if install.bootenv != bootenv => None,
             // The old cluster may have finished it.
             Some(install) if install.is_suspended() => {
                 (!reinstall).then_some("its install is from before a restore")
             }
             Some(_) => Some("this install is already requested"),
-            None => {
-                let has_it = self.lifecycle(machine).disk.os() == Some(bootenv);
-                (has_it && !reinstall).then_some("it already has this OS")
-            }
+            None if reinstall => None,
+            None => match self.lifecycle(machine).disk {
+                disk if disk.os() == Some(bootenv) => Some("it already has this OS"),
+                DiskState {
+                    bootenv: None,
+                    former_os: Some(os),
+                    ..
+                } if os == bootenv => {
+                    Some("it may still have this OS, because its erase has not succeeded")
+                }
+                _ => None,
+            },
         }
     }
 
@@ -72,19 +84,22 @@ impl State {
             let mut disks = inventory.sighting.hardware.disks.iter();
             disks.all(|disk| disk.removable || disk.remote || run.disks.contains(&disk.serial))
         });
-        is_release
+        // A release that has installed an OS does not erase that again.
+        is_release && self.install(run.machine).is_none()
             || has_all_disks
                 && task.runs_in == Some(Environment::Memory)
                 && task.script.contains("job.disks")
     }
 
-    fn set_disk(&mut self, machine: Uuid, disk: DiskState) {
-        if self.supports(Feature::Lifecycle) {
-            self.put_lifecycle(Lifecycle {
-                disk,
-                ..self.lifecycle(machine)
-            });
+    fn set_disk(&mut self, machine: Uuid, mut disk: DiskState) {
+        if !self.supports(Feature::Lifecycle) {
+            return;
         }
+        let known = self.lifecycle(machine);
+        if disk.contents == DiskContents::PartlyWritten {
+            disk.former_os = known.disk.os().map(str::to_owned).or(known.disk.former_os);
+        }
+        self.put_lifecycle(Lifecycle { disk, ..known });
     }
 
     /// Stores what the installs and the jobs of an older schema tell.
@@ -163,5 +178,6 @@ fn written(contents: DiskContents, bootenv: Option<&str>, at: Timestamp) -> Disk
         contents,
         bootenv: bootenv.map(str::to_owned),
         since: Some(at),
+        former_os: None,
     }
 }

@@ -90,7 +90,13 @@ impl State {
             return (MachineStatus::Maintenance, reason_of(note));
         }
         let retired = lifecycle.retired.filter(|_| self.claim_of(uuid).is_none());
+        let has_new_use = |pooled: &&Pooled| {
+            pooled.is_reused
+                && (self.active_install(uuid).is_some()
+                    || lifecycle.disk.since >= Some(pooled.since))
+        };
         self.pooled(uuid)
+            .filter(|pooled| !has_new_use(pooled))
             .and_then(status_in_pool)
             .or_else(|| self.active_install(uuid).map(status_of_install))
             .or_else(|| self.status_of_erase(machine))
@@ -192,10 +198,8 @@ fn status_in_pool(pooled: &Pooled) -> Option<Explained> {
         PoolPhase::Held if pooled.why.is_empty() => (MachineStatus::Preparing, job()),
         PoolPhase::Held => (MachineStatus::Failed, pooled.why.clone()),
         PoolPhase::Releasing => (MachineStatus::Releasing, job()),
-        PoolPhase::Failed if !pooled.is_reused => {
-            (MachineStatus::Failed, format!("release: {}", pooled.why))
-        }
-        PoolPhase::Failed | PoolPhase::Free => return None,
+        PoolPhase::Failed => (MachineStatus::Failed, format!("release: {}", pooled.why)),
+        PoolPhase::Free => return None,
     })
 }
 

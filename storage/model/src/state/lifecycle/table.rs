@@ -1,17 +1,19 @@
-//! The rows about the lifecycle of machines, and their index.
+//! The rows about the lifecycle of machines, and their indexes.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use uuid::Uuid;
 
+use crate::state::indexes::update;
 use crate::state::row::{Row, RowKey};
-use crate::{DeletedMachine, Lifecycle, Revision, Timestamp};
+use crate::{DeletedMachine, Lifecycle, Mac, Revision, Timestamp};
 
 #[derive(Clone, Debug, Default)]
 pub(in crate::state) struct LifecycleTables {
     pub(super) present: BTreeMap<Uuid, Arc<Lifecycle>>,
     pub(super) deleted: BTreeMap<(Uuid, Revision), Arc<DeletedMachine>>,
+    pub(super) pruned_by_mac: BTreeSet<(Mac, Revision, Uuid)>,
     pub(super) deleted_by_time: BTreeSet<(Timestamp, RowKey)>,
 }
 
@@ -26,16 +28,30 @@ impl LifecycleTables {
             (RowKey::DeletedMachine(machine, revision), row) => {
                 let old = self.deleted.remove(&(*machine, *revision));
                 if let Some(old) = &old {
-                    self.deleted_by_time.remove(&(old.at, key.clone()));
+                    self.list(key, old, false);
                 }
                 if let Some(Row::DeletedMachine(new)) = row {
-                    self.deleted_by_time.insert((new.at, key.clone()));
+                    self.list(key, &new, true);
                     self.deleted.insert((*machine, *revision), new);
                 }
                 old.map(Row::DeletedMachine)
             }
             _ => None,
         }
+    }
+
+    fn list(&mut self, key: &RowKey, deleted: &DeletedMachine, comes: bool) {
+        update(
+            &mut self.deleted_by_time,
+            [(deleted.at, key.clone())],
+            comes,
+        );
+        let macs = deleted.macs.iter().filter(|_| deleted.is_pruned);
+        update(
+            &mut self.pruned_by_mac,
+            macs.map(|mac| (*mac, deleted.revision, deleted.lifecycle.machine)),
+            comes,
+        );
     }
 
     pub fn rows(&self) -> impl Iterator<Item = Row> {

@@ -105,7 +105,12 @@ impl State {
             let current = self.revision_of(kind, key);
             return Err(Rejection::Stale { current });
         }
-        self.delete_object(context, kind, key)
+        let uuid = machine.map(|machine| machine.uuid);
+        let effect = self.delete_object(context, kind, key)?;
+        if let Some(uuid) = uuid {
+            self.note_pruned(context, uuid);
+        }
+        Ok(effect)
     }
 
     /// Whether a prune would have deleted this machine, had it not been in use.

@@ -71,6 +71,7 @@ impl State {
                 "it may have been claimed since the backup; if nobody uses it, offer it again"
                     .clone_into(&mut pooled.why);
             }
+            pooled.needs_confirmation = pooled.is_held() && self.supports(Feature::GuardedClaims);
             pooled.is_restored = self.supports(Feature::MachineUses);
             self.write_pooled(context, pooled);
         }
@@ -87,6 +88,22 @@ impl State {
                 context,
                 Pooled {
                     is_restored: true,
+                    ..pooled
+                },
+            );
+        }
+    }
+
+    /// Lets the holders wait if a cluster that was restored with an older schema is finalized before it is resumed.
+    pub(in crate::state) fn doubt_restored_claims(&mut self, context: Context<'_>) {
+        let restored = self
+            .all_pooled()
+            .filter(|pooled| self.is_paused() && pooled.is_held() && pooled.is_restored);
+        for pooled in Vec::from_iter(restored.cloned()) {
+            self.write_pooled(
+                context,
+                Pooled {
+                    needs_confirmation: true,
                     ..pooled
                 },
             );
@@ -169,7 +186,7 @@ impl State {
         self.claims().filter_map(|claim| {
             let waiting = self
                 .held_by(&claim.holder)
-                .filter(|pooled| pooled.pool == claim.pool && self.awaits_confirmation(pooled));
+                .filter(|pooled| pooled.pool == claim.pool && pooled.needs_confirmation);
             let mut machines = Vec::from_iter(
                 waiting.filter_map(|pooled| self.machines_by_uuid.get(&pooled.machine).cloned()),
             );

@@ -199,7 +199,7 @@ impl State {
         let pooled = self.pooled(machine.uuid);
         let is_holder =
             pooled.is_some_and(|pooled| pooled.is_held() && pooled.user.as_ref() == Some(by));
-        let is_unconfirmed = pooled.is_some_and(|pooled| self.awaits_confirmation(pooled));
+        let is_unconfirmed = pooled.is_some_and(|pooled| pooled.needs_confirmation);
         let release_job = pooled.and_then(|pooled| pooled.job);
         let mut uses = self.uses_of(machine);
         uses.retain(|used| counts(used) && harm.affects(used, is_holder, release_job));
@@ -239,8 +239,7 @@ impl State {
     /// An old file may mark a machine with the purpose that it had for a former holder. The mark erases nothing, so the
     /// write is not refused.
     fn risk_of_new_purpose(&self, known: &Machine, new: &Machine, by: &Actor) -> Option<Risk> {
-        let is_new = |used: MachineUse| !self.purposes_of(known).any(|present| present == used);
-        if !self.supports(Feature::GuardedClaims) || !self.purposes_of(new).any(is_new) {
+        if !self.supports(Feature::GuardedClaims) || !self.gains_purpose(known, new) {
             return None;
         }
         let risk = self.risk(known, Harm::AddPurpose, by, |_| true)?;

@@ -1,0 +1,138 @@
+//! The status of machines, the plan of an install, and maintenance.
+
+use muster_storage::model::Status;
+use serde_json::{Value, json};
+
+use crate::common::Api;
+use crate::common::rack::column;
+
+/// The answer to a bulk request for all machines that meet a condition.
+async fn bulk(api: &Api, path: &str, condition: &str, mut body: Value) -> Value {
+    body["select"] = json!({"where": condition});
+    api.post(&format!("/api/v1/{path}"), &body)
+        .await
+        .expect(200)
+        .json()
+}
+
+fn effects(answer: &Value) -> Vec<&str> {
+    let items = answer["items"].as_array().unwrap().iter();
+    items
+        .map(|item| item["plan"]["effect"].as_str().unwrap())
+        .collect()
+}
+
+#[tokio::test]
+async fn a_cancelled_reinstall_leaves_the_machine_installed_and_a_bulk_install_skips_it() {
+    let api = Api::with_machines(2).await;
+    api.install("m1").await;
+    api.finish_install("m1", Status::Done, "").await;
+    api.install("m1").await;
+    assert_eq!(api.names("status=pending and disk.contents=os").await, "m1");
+    api.delete("/api/v1/machines/m1/install").await;
+    assert_eq!(
+        api.names("status=installed and phase=cancelled").await,
+        "m1"
+    );
+
+    let mut order = json!({"bootenv": "deb"});
+    let single = api
+        .post("/api/v1/dry-run/machines/m1/install", &order)
+        .await;
+    assert_eq!(single.expect(200).json()["plan"][0]["effect"], "loses_os");
+    let done = bulk(&api, "bulk/machines/install", "name~m*", order.clone()).await;
+    assert_eq!(effects(&done), ["skipped", "new"]);
+    assert_eq!(api.names("status=pending").await, "m2");
+    order["reinstall"] = true.into();
+    let foreseen = bulk(&api, "dry-run/bulk/machines/install", "name~m*", order).await;
+    assert_eq!(effects(&foreseen), ["loses_os", "skipped"]);
+}
+
+#[tokio::test]
+async fn a_failed_install_has_the_text_of_its_installer_without_secrets() {
+    let api = Api::with_machines(1).await;
+    api.install("m1").await;
+    api.finish_install(
+        "m1",
+        Status::Failed,
+        "\ncannot reach http://ana:pw@proxy\nthe log",
+    )
+    .await;
+    let found = api
+        .get("/api/v1/search/machines?fields=status,status_reason")
+        .await;
+    let expected =
+        json!({"status": "failed", "status_reason": "deb: cannot reach http://ana:<secure>@proxy"});
+    assert_eq!(found.expect(200).json()["items"][0], expected);
+}
+
+#[tokio::test]
+async fn a_selector_skips_a_machine_in_maintenance_and_its_name_does_not() {
+    let api = Api::with_machines(2).await;
+    for outcome in ["done", "unchanged"] {
+        let started = bulk(
+            &api,
+            "bulk/machines/maintenance",
+            "name=m1",
+            json!({"reason": "DIMM"}),
+        )
+        .await;
+        assert_eq!(column(&started, "outcome"), outcome);
+    }
+    assert_eq!(
+        api.names("status=maintenance and status_reason=DIMM").await,
+        "m1"
+    );
+    let labels = json!({"labels": {"seen": "yes"}});
+    let labelled = bulk(
+        &api,
+        "bulk/machines/label",
+        "status!=installed",
+        labels.clone(),
+    )
+    .await;
+    assert_eq!(labelled["items"][0]["reason"], "it is in maintenance");
+    assert_eq!(api.names("labels.seen").await, "m2");
+    bulk(&api, "bulk/machines/label", "status=maintenance", labels).await;
+    assert_eq!(api.names("labels.seen").await, "m1 m2");
+
+    api.install("m1").await;
+    bulk(
+        &api,
+        "bulk/machines/maintenance",
+        "name~m*",
+        json!({"end": true}),
+    )
+    .await;
+    assert_eq!(api.names("status=pending").await, "m1");
+    let log = api
+        .get("/api/v1/audit?kind=lifecycle&order=oldest")
+        .await
+        .expect(200)
+        .json();
+    assert_eq!(
+        column(&log, "action"),
+        "maintenance_started maintenance_ended"
+    );
+}
+
+#[tokio::test]
+async fn maintenance_can_be_permitted_without_retirement() {
+    let api = Api::with_machines(1).await;
+    let technician = api
+        .robot(
+            "tech",
+            json!([{"verbs": ["write"], "kinds": ["machines"], "fields": ["maintenance"]}]),
+        )
+        .await;
+    for (verb, outcome) in [("maintenance", "done"), ("retire", "refused")] {
+        let answer = api
+            .by(
+                &technician,
+                &format!("POST /bulk/machines/{verb}"),
+                json!({"select": {"keys": ["m1"]}}),
+            )
+            .await;
+        assert_eq!(column(&answer.expect(200).json(), "outcome"), outcome);
+    }
+}
