@@ -22,7 +22,7 @@ fn change(machine: Uuid, change: Value) -> PowerCommand {
     }
 }
 
-fn update(machine: Uuid) -> PowerCommand {
+pub(super) fn update(machine: Uuid) -> PowerCommand {
     change(machine, json!({"firmware": image()}))
 }
 
@@ -47,7 +47,7 @@ fn flashing() -> (World, Claimant) {
     (world, by)
 }
 
-fn flash_ended(by: Claimant) -> PowerCommand {
+pub(super) fn flash_ended(by: Claimant) -> PowerCommand {
     PowerCommand::Note {
         by,
         note: ChangeNote::FlashEnded,

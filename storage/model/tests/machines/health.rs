@@ -7,7 +7,7 @@ use uuid::Uuid;
 
 use super::power::world;
 
-fn reading(machine: Uuid, level: HealthLevel) -> HealthReading {
+pub(super) fn reading(machine: Uuid, level: HealthLevel) -> HealthReading {
     HealthReading {
         machine,
         address: "10.0.1.1".into(),
@@ -19,7 +19,7 @@ fn reading(machine: Uuid, level: HealthLevel) -> HealthReading {
     }
 }
 
-fn saw(reading: HealthReading) -> PowerCommand {
+pub(super) fn saw(reading: HealthReading) -> PowerCommand {
     PowerCommand::SawHealth {
         node: NodeId(1),
         readings: vec![reading],

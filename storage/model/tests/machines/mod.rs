@@ -41,7 +41,11 @@ struct World {
 impl World {
     /// It has the bootenv `deb`, which installs.
     fn new() -> Self {
-        let Site { state, index, .. } = Site::founded(member(1, schema::CURRENT), 1);
+        Self::with_schema(schema::CURRENT)
+    }
+
+    fn with_schema(schema: u16) -> Self {
+        let Site { state, index, .. } = Site::founded(member(1, schema), 1);
         let mut world = Self {
             now: state.time(),
             state,
@@ -113,12 +117,16 @@ impl World {
     /// Becomes a new cluster with the same data.
     fn restore(&mut self) {
         self.reload();
-        self.run(Command::Refound(Box::new(Refounding {
+        self.run(self.refounding());
+    }
+
+    fn refounding(&self) -> Command {
+        Command::Refound(Box::new(Refounding {
             cluster_id: Uuid::from_u128(2),
             ca_key_sealed: Octets::default(),
             keyring: Vec::new(),
             member: member(2, schema::CURRENT),
-        })));
+        }))
     }
 
     #[track_caller]

@@ -88,7 +88,7 @@ impl World {
         }
     }
 
-    fn alerts(&self) -> Vec<&'static str> {
+    pub(super) fn alerts(&self) -> Vec<&'static str> {
         let labels = self.events.iter().filter_map(|it| match it {
             Subject::Alert(alert) => Some(alert.trouble.label()),
             _ => None,

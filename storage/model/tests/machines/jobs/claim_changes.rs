@@ -21,7 +21,7 @@ fn extend(ttl_secs: Option<u64>) -> ClaimCommand {
     }
 }
 
-fn transfer(user: &str) -> ClaimCommand {
+pub(super) fn transfer(user: &str) -> ClaimCommand {
     ClaimCommand::Transfer {
         holder: "a".into(),
         user: user.into(),
@@ -49,12 +49,12 @@ fn after_leading(world: &mut World, secs: u64, led_secs: u64) -> &'static str {
     }
 }
 
-fn after(world: &mut World, secs: u64) -> &'static str {
+pub(super) fn after(world: &mut World, secs: u64) -> &'static str {
     after_leading(world, secs, HOUR)
 }
 
 /// `ann` holds `m1`, and was just warned that this ends in an hour.
-fn warned() -> World {
+pub(super) fn warned() -> World {
     let mut world = tenants(up_to(2));
     let order = claim_with("a", 1, |order| order.ttl_secs = Some(4 * HOUR));
     world.try_as("ann", order).unwrap();

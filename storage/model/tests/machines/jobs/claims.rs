@@ -51,6 +51,14 @@ pub(super) fn release(holder: &str) -> ClaimCommand {
     }
 }
 
+pub(super) fn release_by_name(machine: Uuid) -> ClaimCommand {
+    ClaimCommand::Release {
+        claim: None,
+        machines: vec![machine],
+        holder: None,
+    }
+}
+
 pub(super) fn withdraw(machine: Uuid) -> ClaimCommand {
     let machines = vec![machine];
     ClaimCommand::Withdraw { machines }
@@ -61,7 +69,7 @@ pub(super) fn delete(kind: ObjectKind, key: &str) -> Command {
     Command::Delete { kind, key }
 }
 
-fn secret(key: u32) -> Sealed {
+pub(super) fn secret(key: u32) -> Sealed {
     let octets = Octets(vec![1]);
     Sealed { key, octets }
 }
@@ -69,7 +77,7 @@ fn secret(key: u32) -> Sealed {
 impl World {
     /// The names of the machines that a claim has afterwards.
     #[track_caller]
-    fn gets(&mut self, claim: ClaimCommand) -> String {
+    pub(super) fn gets(&mut self, claim: ClaimCommand) -> String {
         let Ok(Effect::Claimed(machines)) = self.try_run(claim) else {
             panic!("the claim is refused");
         };
@@ -323,7 +331,7 @@ fn no_report_hides_a_disk_from_a_release() {
     world.steer(Steering::Cancel, &[]);
     world.run(withdraw(machine));
     world.run(report(other_disk()));
-    world.run(release("a"));
+    world.run(release_by_name(machine));
     assert_eq!(world.run_of("m1").disks, ["OTHER1"]);
 }
 

@@ -10,6 +10,7 @@ mod fence;
 mod histories;
 mod holders;
 mod kept;
+mod lifecycle;
 mod orders;
 mod outputs;
 mod profile_locks;
@@ -56,7 +57,11 @@ const fn process(boot: u128, id: u128) -> AgentProcess {
 
 /// So many machines from `m1` on, each with a controller and an agent whose secret is 1. The bootenv `ram` installs nothing.
 fn site(machines: u16) -> World {
-    let mut world = World::new();
+    site_with_schema(muster_model::schema::CURRENT, machines)
+}
+
+fn site_with_schema(schema: u16, machines: u16) -> World {
+    let mut world = World::with_schema(schema);
     world.put("bootenv", json!({"name": "ram", "kernel": "k"}));
     for mut task in [
         json!({"name": "once"}),
@@ -312,6 +317,15 @@ impl World {
             node: NodeId(1),
         });
         Attempt { order, number: 1 }
+    }
+
+    /// A node says that it has sent the kernel to the machine.
+    fn kernel_sent(&self, machine: Uuid) -> Command {
+        let (at, step) = (self.now, Step::Kernel { path: "k".into() });
+        Command::Saw {
+            node: NodeId(1),
+            seen: vec![Seen { machine, at, step }],
+        }
     }
 
     fn end_install(&mut self, machine: Uuid, attempt: Attempt, status: Status) {

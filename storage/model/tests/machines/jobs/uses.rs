@@ -6,7 +6,7 @@ use muster_model::{Actor, ClaimCreation, Command, Object, ObjectKind, Revision};
 use serde_json::json;
 use uuid::Uuid;
 
-use super::claims::{claim, claim_with, delete, lab, offer, release};
+use super::claims::{claim, claim_with, delete, lab, offer, release, release_by_name};
 use super::{FIRST, site};
 use crate::machines::{World, has, mac, put};
 use crate::site::entry;
@@ -40,7 +40,7 @@ impl World {
         MachineUse::list(&self.state.uses_of(self.state.machine(name).unwrap()))
     }
 
-    fn install_order(&self, name: &str) -> Command {
+    pub(super) fn install_order(&self, name: &str) -> Command {
         Command::OrderInstall {
             machine: self.uuid(name),
             bootenv: "deb".into(),
@@ -54,7 +54,7 @@ impl World {
     }
 
     /// The machine with other values in some fields.
-    fn changed(&self, name: &str, fields: serde_json::Value) -> Command {
+    pub(super) fn changed(&self, name: &str, fields: serde_json::Value) -> Command {
         let mut all = Object::Machine(self.state.machine(name).unwrap().clone()).fields();
         all.extend(fields.as_object().unwrap().clone());
         put("machine", all.into())
@@ -236,9 +236,12 @@ fn after_a_restore_installs_and_releases_wait_for_a_person() {
     assert_eq!(pending.len(), 2, "{pending:?}");
     has(&pending[0], "the install of machine `m2`");
     has(&pending[1], "may have a new holder");
-    let retry = world
-        .state
-        .risks(&release("web").into(), &Actor("test".into()));
+    world.run(release("web"));
+    assert_eq!(world.pool_phases(), "release_failed withdrawn");
+    let retry = world.state.risks(
+        &release_by_name(world.uuid("m1")).into(),
+        &Actor("test".into()),
+    );
     has(&retry[0], "possibly with a new holder");
 
     world.run(world.install_order("m2"));

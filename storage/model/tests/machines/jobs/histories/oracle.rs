@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use muster_model::state::MachineUse;
+use muster_model::{DiskContents, DiskState, Machine};
 
 /// The user of the data of a machine that has joined a cluster.
 pub const CLUSTER: &str = "cluster";
@@ -32,9 +33,74 @@ pub struct Data {
     pub is_forgotten: bool,
 }
 
+/// A real machine.
+#[derive(Clone, Default)]
+pub struct Server {
+    pub disk: Data,
+    /// What the install that was ordered last will write.
+    pub coming: Data,
+    /// What was last written to its OS disk, and by which bootenv. None if the cluster cannot know that.
+    pub written: Option<(DiskContents, Option<String>)>,
+    pub tenancy: Option<Tenancy>,
+    /// Why no claim may get it.
+    pub bars: BTreeSet<Bar>,
+    /// Who has last asked to erase it, for the message of a failure.
+    pub requester: &'static str,
+    /// The object as it was when it was deleted.
+    pub deleted: Option<Machine>,
+    /// The object as an old site file has it.
+    pub exported: Option<Machine>,
+}
+
+/// Who really has a machine. The two names differ after a transfer.
+#[derive(Clone, Copy)]
+pub struct Tenancy {
+    pub holder: User,
+    pub user: User,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Bar {
+    Maintenance,
+    Retired,
+    Pruned,
+}
+
+impl Server {
+    pub fn has_os(&self, bootenv: &str) -> bool {
+        self.written == Some((DiskContents::Os, Some(bootenv.to_owned())))
+    }
+
+    pub fn check_stored(&self, stored: DiskState) -> Result<(), String> {
+        let stored = (stored.contents, stored.bootenv);
+        match &self.written {
+            Some(real) if *real != stored => {
+                Err(format!("the disk has {real:?}, but {stored:?} is stored"))
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// The cluster no longer knows what it has stored about the machine.
+    pub fn forget(&mut self) {
+        self.written = None;
+        self.bars.clear();
+    }
+
+    /// The cluster goes back to the time at which the machine was like this.
+    pub fn restore(&mut self, then: Self) {
+        self.disk.is_forgotten |= self.disk.version != then.disk.version;
+        self.written
+            .take_if(|written| Some(&*written) != then.written.as_ref());
+        self.bars = then.bars;
+        self.deleted = then.deleted;
+    }
+}
+
 /// What the sender of a request knew.
 pub struct Knowledge<'a> {
-    pub sender: User,
+    /// Whose data is the sender's own. None for a tenant who does not have the machine.
+    pub owner: Option<User>,
     /// The uses that the answer has named.
     pub told: &'a [MachineUse],
     /// Whether the cluster has the machine in a pool. If not, it cannot know who has got it since a backup.
@@ -56,13 +122,22 @@ impl Data {
         for user in self.users.clone() {
             let is_named = knowledge.told.iter().any(|used| names(used, user));
             match intent {
-                _ if user != knowledge.sender && !is_named && !is_beyond_knowledge => {}
-                Intent::Erase => drop(self.may_erase.insert(user)),
+                _ if Some(user) != knowledge.owner && !is_named && !is_beyond_knowledge => {}
+                Intent::Erase => self.allow_erase(user),
                 Intent::HandOn => self.give_up(user),
                 Intent::Forget if user == CLUSTER => self.give_up(user),
                 Intent::Forget | Intent::Harmless => {}
             }
         }
+    }
+
+    pub fn allow_erase(&mut self, user: User) {
+        self.may_erase.insert(user);
+    }
+
+    /// A cancelled request is no consent any more.
+    pub fn revoke_erase(&mut self) {
+        self.may_erase.clone_from(&self.may_hand_on);
     }
 
     pub fn give_up(&mut self, user: User) {
@@ -96,7 +171,7 @@ impl Data {
     }
 }
 
-/// Whether a use says that this user may have data on the machine. Each tenant claims under its own name.
+/// Whether a use says that this user may have data on the machine. The data of a claim is its holder's.
 fn names(used: &MachineUse, user: User) -> bool {
     match used {
         MachineUse::Claim { holder, .. } | MachineUse::Unerased { holder } => holder == user,

@@ -1,0 +1,257 @@
+//! The steps that write disks: installs and jobs.
+
+use muster_model::command::{JobCommand, Steering};
+use muster_model::state::{AgentAction, BootClient, BootTarget, MachineUse};
+use muster_model::{
+    AgentProcess, Command, DiskContents, Feature, InstallPhase, Machine, NodeId, Status, Verdict,
+};
+use serde_json::json;
+use uuid::Uuid;
+
+use super::oracle::{CLUSTER, Data, Intent, User};
+use super::{History, INSTALLERS, Mutant, OPERATOR};
+use crate::machines::jobs::{FIRST, REBOOTED, failure};
+
+fn install_order(machine: Uuid, bootenv: &str) -> Command {
+    Command::OrderInstall {
+        machine,
+        bootenv: bootenv.to_owned(),
+        attempts: None,
+    }
+}
+
+impl History {
+    pub fn install(&mut self, sender: User, machine: Uuid) -> Result<(), String> {
+        let bootenv = self.chance.of(&INSTALLERS);
+        self.send_repeatable(sender, install_order(machine, bootenv))
+    }
+
+    pub fn send_install(&mut self, sender: User, command: &Command, about: &[Uuid]) -> bool {
+        let Some((_, told)) = self.request(sender, command.clone(), Intent::Erase, about) else {
+            return false;
+        };
+        for &machine in about {
+            let mut coming = Data::of(self.holder_of(machine).unwrap_or(OPERATOR), 0);
+            // The warning has said that the next claim can overwrite the new OS.
+            if told.iter().any(|used| matches!(used, MachineUse::Pool(_))) {
+                coming.give_up(OPERATOR);
+            }
+            self.server(machine).coming = coming;
+        }
+        true
+    }
+
+    /// The same request for all machines comes again and again, without `reinstall`. It must spare those that have its OS.
+    pub fn install_in_bulk(&mut self) -> Result<(), String> {
+        let mut machines = Vec::from_iter(
+            self.world
+                .state
+                .all::<Machine>()
+                .map(|machine| machine.uuid),
+        );
+        machines.retain(|machine| !self.bulk_skips(*machine, "deb"));
+        for machine in machines {
+            let last = self
+                .world
+                .state
+                .install(machine)
+                .map(|install| install.phase);
+            let command = Command::Many(vec![install_order(machine, "deb")]);
+            if self.send_install(OPERATOR, &command, &[machine])
+                && self.server(machine).has_os("deb")
+                && self.world.state.supports(Feature::Lifecycle)
+            {
+                return Err(format!(
+                    "a bulk install erases a machine that has its OS, and whose last install is {last:?}"
+                ));
+            }
+        }
+        Ok(())
+    }
+
+    fn bulk_skips(&self, machine: Uuid, bootenv: &str) -> bool {
+        let state = &self.world.state;
+        if self.mutant != Some(Mutant::BulkInstallAsksLastRequest) {
+            return state.why_install_skips(machine, bootenv, false).is_some();
+        }
+        state.install(machine).is_some_and(|last| {
+            last.bootenv == bootenv
+                && !matches!(last.phase, InstallPhase::Failed | InstallPhase::Cancelled)
+        })
+    }
+
+    pub fn cancel_install(&mut self, sender: User, machine: Uuid) {
+        let answer = self.request(
+            sender,
+            Command::CancelInstall { machine },
+            Intent::Harmless,
+            &[],
+        );
+        // The consent to a release that has not succeeded stays.
+        if answer.is_some()
+            && self
+                .world
+                .state
+                .pooled(machine)
+                .is_none_or(|pooled| pooled.is_held())
+        {
+            self.server(machine).disk.revoke_erase();
+        }
+    }
+
+    /// The machine boots from the network. If it gets an installer, it may be cut off before or after the kernel.
+    pub fn boot(&mut self, machine: Uuid) -> Result<(), String> {
+        let mac = self.object(machine).macs[0];
+        let BootTarget::Install { install, .. } =
+            self.world.state.boot_plan(&BootClient { mac }).target
+        else {
+            return Ok(());
+        };
+        let (read, started, node) = (install.present(), install.started, NodeId(1));
+        assert!(self.commit(Command::OpenAttempt {
+            machine,
+            read,
+            started,
+            node
+        }));
+        let install = self.world.state.active_install(machine).cloned();
+        let Some(install) = install.filter(|_| !self.one_in(8)) else {
+            return Ok(());
+        };
+        self.commit(self.world.kernel_sent(machine));
+        self.erase(machine, "an installer")?;
+        self.server(machine).written =
+            Some((DiskContents::PartlyWritten, Some(install.bootenv.clone())));
+        let status = match self.chance.below(8) {
+            0 => return Ok(()),
+            1 => Status::Failed,
+            2 => Status::Unconfirmed,
+            _ => Status::Done,
+        };
+        let verdict = Some(Verdict {
+            attempt: install.present(),
+            status,
+        });
+        self.commit(Command::Report {
+            machine,
+            body: String::new(),
+            verdict,
+            node: None,
+        });
+        if status != Status::Failed {
+            let (version, server) = (self.world.index, self.server(machine));
+            server.disk = std::mem::take(&mut server.coming);
+            server.disk.version = version;
+            server.written = Some((DiskContents::Os, Some(install.bootenv)));
+        }
+        Ok(())
+    }
+
+    fn erase(&mut self, machine: Uuid, by: &str) -> Result<(), String> {
+        self.log.push(format!("{by} erases {machine}"));
+        self.erased += 1;
+        let server = self.server(machine);
+        let tenant = server.tenancy.map_or("no tenant", |_| "a tenant");
+        let checked = std::mem::take(&mut server.disk).check_erase();
+        checked.map_err(|loss| {
+            format!(
+                "{loss} by {by}, for {}, while {tenant} has it",
+                server.requester
+            )
+        })
+    }
+
+    pub fn order_job(&mut self, sender: User, machine: Uuid) {
+        let task = self.chance.of(&["wipe", "join", "join", "leave"]);
+        let intent = if task == "wipe" {
+            Intent::Erase
+        } else {
+            Intent::Harmless
+        };
+        let order = self
+            .world
+            .order_with(task, |order| order.machines = vec![machine]);
+        self.request(sender, order, intent, &[machine]);
+    }
+
+    pub fn steer(&mut self, sender: User, machine: Uuid) {
+        use Steering::{Cancel, Pause, Resume, Retry, Skip};
+        let Some(job) = self.world.state.open_run(machine).map(|run| run.job) else {
+            return;
+        };
+        let how = self.chance.of(&[
+            Retry, Retry, Resume, Resume, Cancel, Cancel, Cancel, Pause, Skip,
+        ]);
+        let erases =
+            matches!(how, Retry | Resume) && self.world.state.job(job).unwrap().0.destroys(0);
+        let intent = if erases {
+            Intent::Erase
+        } else {
+            Intent::Harmless
+        };
+        self.request(
+            sender,
+            JobCommand::Steer {
+                job,
+                how,
+                machines: Vec::new(),
+            },
+            intent,
+            &[machine],
+        );
+    }
+
+    /// An agent calls. Returns whether it gets a script.
+    fn call(&mut self, machine: Uuid, by: AgentProcess) -> bool {
+        loop {
+            match self.world.state.errand(machine, &by) {
+                AgentAction::Propose(command) => assert!(self.commit(*command)),
+                answer => return matches!(answer, AgentAction::Script(_)),
+            }
+        }
+    }
+
+    /// The agent runs the script that it gets. Some fail or are cut off. Only a release erases the OS disk too.
+    pub fn run_script(&mut self, machine: Uuid) -> Result<(), String> {
+        if !self.call(machine, FIRST) {
+            return Ok(());
+        }
+        let mut report = self.world.script(&self.object(machine).name, FIRST);
+        let job = self.world.state.job(report.job).unwrap().0.name.clone();
+        if job == "release" {
+            self.server(machine).written = Some((DiskContents::PartlyWritten, None));
+        }
+        match job.as_str() {
+            _ if self.one_in(16) => {
+                self.call(machine, REBOOTED);
+                return Ok(());
+            }
+            _ if self.one_in(5) => report = failure(report),
+            "join" => report.params = [("member".to_owned(), json!("prod"))].into(),
+            "leave" => report.params = [("member".to_owned(), json!(""))].into(),
+            "wipe" => self.erase(machine, "a job")?,
+            "release" => {
+                self.erase(machine, "a job")?;
+                self.server(machine).written = Some((DiskContents::Erased, None));
+            }
+            _ => {}
+        }
+        let membership = report.params.get("member").cloned();
+        self.commit(JobCommand::Report(Box::new(report)));
+        let (version, recorded) = (
+            self.world.index,
+            self.object(machine).params.remove("member"),
+        );
+        let disk = &mut self.server(machine).disk;
+        match membership.filter(|value| Some(value) == recorded.as_ref()) {
+            Some(value) if value == "prod" => disk.join_cluster(version),
+            Some(_) => drop(disk.users.remove(CLUSTER)),
+            None => {}
+        }
+        // The site is exported whenever its cluster has grown.
+        if job == "join" {
+            self.server(machine).exported = Some(self.object(machine));
+        }
+        Ok(())
+    }
+}

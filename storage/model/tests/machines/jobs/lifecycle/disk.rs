@@ -1,0 +1,190 @@
+//! Only an installer or an erase changes what is stored about a disk, and the status follows from that.
+
+use muster_model::command::{Admission, DiscoveryCommand, Steering, StepReport};
+use muster_model::{AgentProcess, Command, DiskContents, Environment, Status, Verdict};
+use serde_json::{Value, json};
+
+use crate::machines::jobs::claims::{claim, offer, release};
+use crate::machines::jobs::{FIRST, enroll, failure, site, site_with_schema};
+use crate::machines::{World, disk, has, server_with};
+use crate::site::member;
+
+impl World {
+    fn contents(&self, name: &str) -> DiskContents {
+        self.state.lifecycle(self.uuid(name)).disk.contents
+    }
+
+    fn bulk_skips(&self, name: &str, bootenv: &str, reinstall: bool) -> bool {
+        self.state
+            .why_install_skips(self.uuid(name), bootenv, reinstall)
+            .is_some()
+    }
+
+    /// Installs `m1`, which has two disks, and starts a script that erases these.
+    fn install_and_erase(&mut self, erased: &Value) -> StepReport {
+        let machine = self.uuid("m1");
+        let sighting = server_with(1, |hardware| {
+            hardware.disks.push(disk("sdb", 4000, "DATA1"))
+        });
+        self.run(DiscoveryCommand::Inventory { machine, sighting });
+        self.run_installer("m1", Status::Done);
+        self.run(self.changed(
+            "m1",
+            json!({"bootenv": "ram", "params": {"erase-disks": erased}}),
+        ));
+        self.serve_ram(machine);
+        self.run(enroll(machine, Admission::Boot, 2));
+        self.run(self.order_with("erase", |order| order.machines = vec![machine]));
+        self.script(
+            "m1",
+            AgentProcess {
+                environment: Environment::Memory,
+                ..FIRST
+            },
+        )
+    }
+
+    /// Claims a machine, installs it, and begins a release that erases it.
+    fn install_and_release(&mut self, name: &str) {
+        let machine = self.uuid(name);
+        self.put(
+            "task",
+            json!({"name": "wipe", "script": "true", "destroys": true}),
+        );
+        self.workflow("release", json!([{"task": "wipe"}]));
+        self.put("pool", json!({"name": "lab"}));
+        self.run(offer(vec![machine]));
+        self.run(claim("a", 1));
+        self.run_installer(name, Status::Done);
+        let invitation = self.invite(machine, 2);
+        self.run(enroll(machine, invitation, 2));
+        self.run(release("a"));
+    }
+}
+
+#[test]
+fn the_disk_and_the_status_follow_an_install() {
+    let mut world = site(1);
+    let machine = world.uuid("m1");
+    has(world.status("m1"), "unknown: ");
+    world.run(world.install_order("m1"));
+    has(world.status("m1"), "pending: deb");
+    let attempt = world.begin_install(machine);
+    has(world.status("m1"), "installing: deb, attempt 1");
+    assert_eq!(world.contents("m1"), DiskContents::Unknown);
+    world.run(world.kernel_sent(machine));
+    assert_eq!(world.contents("m1"), DiskContents::PartlyWritten);
+    world.pass(60);
+    world.end_install(machine, attempt, Status::Done);
+    world.reload();
+    assert_eq!(world.status("m1"), "installed: deb");
+    assert_eq!(world.state.lifecycle(machine).disk.since, Some(world.now));
+}
+
+#[test]
+fn a_cancelled_reinstall_leaves_the_os_unless_its_installer_has_started() {
+    let mut world = site(1);
+    let machine = world.uuid("m1");
+    world.run_installer("m1", Status::Done);
+    world.order_and_cancel_install("m1");
+    assert_eq!(world.status("m1"), "installed: deb");
+    assert!(world.bulk_skips("m1", "deb", false));
+    assert!(!world.bulk_skips("m1", "deb", true));
+    assert!(!world.bulk_skips("m1", "other", false));
+
+    world.run(world.install_order("m1"));
+    world.begin_install(machine);
+    world.run(world.kernel_sent(machine));
+    world.run(Command::CancelInstall { machine });
+    has(world.status("m1"), "failed: deb has started on its disk");
+    assert!(!world.bulk_skips("m1", "deb", false));
+}
+
+#[test]
+fn a_suspended_request_for_another_os_does_not_make_a_bulk_install_erase_the_present_one() {
+    let mut world = site(1);
+    world.run_installer("m1", Status::Done);
+    world.put(
+        "bootenv",
+        json!({"name": "rpm", "kernel": "k", "installs": true}),
+    );
+    world.run(Command::OrderInstall {
+        machine: world.uuid("m1"),
+        bootenv: "rpm".into(),
+        attempts: None,
+    });
+    world.restore();
+    assert!(world.bulk_skips("m1", "deb", false));
+}
+
+#[test]
+fn a_failed_install_has_the_words_of_its_installer() {
+    let mut world = site(1);
+    let machine = world.uuid("m1");
+    world.run(world.install_order("m1"));
+    let verdict = Some(Verdict {
+        attempt: world.begin_install(machine),
+        status: Status::Failed,
+    });
+    world.run(Command::Report {
+        machine,
+        body: "\n no disk found\nmore".into(),
+        verdict,
+        node: None,
+    });
+    assert_eq!(world.status("m1"), "failed: deb: no disk found");
+    assert_eq!(world.contents("m1"), DiskContents::PartlyWritten);
+}
+
+#[test]
+fn a_release_changes_the_disk_only_when_its_erase_runs() {
+    let mut world = site(1);
+    world.install_and_release("m1");
+    has(world.status("m1"), "releasing: ");
+    assert_eq!(world.contents("m1"), DiskContents::Os);
+    let report = world.script("m1", FIRST);
+    assert_eq!(world.contents("m1"), DiskContents::PartlyWritten);
+    world.send(failure(report));
+    has(world.status("m1"), "failed: release");
+    world.steer(Steering::Retry, &[]);
+    world.succeed("m1");
+    has(world.status("m1"), "erased: ");
+}
+
+#[test]
+fn a_task_that_destroys_only_a_data_disk_leaves_the_os() {
+    for (erased, expected) in [
+        (json!(["DATA1"]), DiskContents::Os),
+        (json!(["DISK1", "DATA1"]), DiskContents::Erased),
+    ] {
+        let mut world = site(1);
+        let report = world.install_and_erase(&erased);
+        assert_eq!(
+            world.status("m1").starts_with("erasing"),
+            expected == DiskContents::Erased
+        );
+        world.send(report);
+        assert_eq!(world.contents("m1"), expected, "{erased}");
+    }
+}
+
+#[test]
+fn finalizing_derives_the_disks_from_installs_timelines_and_jobs() {
+    use DiskContents::{Erased, Os, PartlyWritten, Unknown};
+    let mut world = site_with_schema(7, 5);
+    let report = world.install_and_erase(&json!(["DISK1", "DATA1"]));
+    world.send(report);
+    world.run_installer("m2", Status::Done);
+    world.order_and_cancel_install("m2");
+    world.run_installer("m3", Status::Failed);
+    world.order_and_cancel_install("m4");
+    world.run_installer("m5", Status::Done);
+    assert!(world.bulk_skips("m2", "deb", false));
+
+    world.run(Command::UpdateMember(Box::new(member(1, 8))));
+    world.run(Command::RaiseSchema { to: 8 });
+    world.reload();
+    let contents = ["m1", "m2", "m3", "m4", "m5"].map(|name| world.contents(name));
+    assert_eq!(contents, [Erased, Os, PartlyWritten, Unknown, Os]);
+    assert!(world.bulk_skips("m2", "deb", false));
+}
