@@ -166,6 +166,11 @@ fn release_command(app: &App, caller: &Caller, release: Release) -> Result<Comma
         (false, _) => (named(app, caller.rights(), &machines)?, claim.map(Revision)),
     };
     Ok(app.cluster.read(|state| {
+        let named = state.named_by_release(&machines, holder.as_deref(), None);
+        let is_by_name = claim.is_none()
+            && named.len() == machines.len()
+            && is_operator_release(caller.rights(), state, &named);
+        let holder = holder.filter(|_| !is_by_name);
         let meant = state.meant_by_release(&machines, holder.as_deref(), claim);
         // Whoever knows the id of a claim may learn that it has ended. The provider asks this when it sees no claim.
         if caller.dry_run.is_some() && claim.is_some() && meant.is_empty() {
@@ -190,6 +195,15 @@ fn release_command(app: &App, caller: &Caller, release: Release) -> Result<Comma
             .into(),
         }
     }))
+}
+
+/// Whether some of these machines are only for an operator to release, and the caller is one. The console names their holder
+/// too, which must not spare them.
+fn is_operator_release(rights: &Rights, state: &muster_storage::State, named: &[&Pooled]) -> bool {
+    named
+        .iter()
+        .any(|pooled| state.why_operator_releases(pooled).is_some())
+        && named.iter().all(|pooled| rights.may_release(state, pooled))
 }
 
 async fn finish(

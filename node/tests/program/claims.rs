@@ -205,6 +205,6 @@ fn a_release_by_holder_spares_a_machine_that_was_withdrawn_since() {
         "an operator has withdrawn it",
     );
     user.check("jobs get 2", 3, "does not exist");
-    user.done("machines release m10");
+    user.done("machines release m10 --holder db");
     user.check("jobs get 2", 0, "m10");
 }

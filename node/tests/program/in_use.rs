@@ -169,6 +169,8 @@ fn an_export_gives_a_purpose_only_to_a_machine_that_it_creates() {
         user.command("export").output().unwrap().stdout,
     )
     .unwrap();
+    let as_json = user.command("export -o json").output().unwrap().stdout;
+    fs::write(user.path("printed.json"), as_json).unwrap();
     fs::write(user.path("out/own.yaml"), machines(3..=3)).unwrap();
     user.done("params unset kubernetes-member --machine m1");
     for apply in [
@@ -179,6 +181,9 @@ fn an_export_gives_a_purpose_only_to_a_machine_that_it_creates() {
         user.check(apply, 0, "muster params set");
         assert!(!user.done("machines list").contains(MEMBER), "{apply}");
     }
+    user.done("machines offer m1 --pool lab");
+    user.check("apply -f printed.json", 0, "muster params set");
+    assert!(!user.done("machines list").contains(MEMBER));
     user.done("machines delete m1");
     user.done("apply -f out");
     user.check("machines list", 0, MEMBER);

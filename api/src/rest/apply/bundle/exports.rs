@@ -3,7 +3,8 @@
 use axum::http::HeaderMap;
 use muster_site::prepare::Warning;
 use muster_storage::State;
-use muster_storage::model::{Machine, Object, ObjectKind};
+use muster_storage::model::{Machine, Object, ObjectKind, Task};
+use muster_storage::state::MachineUse;
 use muster_types::headers::{EXPORT_HEADER, FILES_HEADER, FROM_EXPORT, Files, ORIGINS_HEADER};
 use muster_types::{Code, Problem};
 
@@ -50,14 +51,19 @@ impl Sources {
     }
 }
 
-/// An export in JSON, or of an older client, has no comment that marks it. But unlike a file that people write, it has the
-/// machine's UUID. That counts if it would bring back a purpose that a release may have ended.
+/// An export in JSON, or of an older client, has no comment that marks it. But unlike a file that people write, it has
+/// what jobs have stored. That counts if it would bring back a purpose that a release may have ended.
 fn looks_like_old_export(state: &State, sent: &Sent, machine: &Machine, present: &Machine) -> bool {
-    let is_copy = sent
-        .draft
+    let is_stored_by_jobs = |used: MachineUse| {
+        let mut kept = state.all::<Task>().flat_map(Task::kept);
+        matches!(used, MachineUse::Purpose { param, .. } if kept.any(|name| *name == param))
+    };
+    sent.draft
         .as_ref()
-        .is_ok_and(|draft| draft.fields.contains_key("uuid") && draft.read_at.is_none());
-    is_copy && state.tenancy(present.uuid).is_some() && state.gains_purpose(present, machine)
+        .is_ok_and(|draft| draft.read_at.is_none())
+        && state.tenancy(present.uuid).is_some()
+        && state.gains_purpose(present, machine)
+        && state.purposes_of(machine).any(is_stored_by_jobs)
 }
 
 fn read_files(headers: &HeaderMap, name: &str) -> Result<Files, Problem> {
