@@ -16,6 +16,7 @@ use muster_site::prepare;
 use muster_site::query::{self, Condition, Item, Order, Reader, Scan, Selection};
 use muster_storage::access::Rights;
 use muster_types::bulk::{self as api, Bulk, BulkItem, BulkResult, Outcome, Selector};
+use muster_types::fields::{MAINTENANCE, RETIRED};
 use muster_types::lifecycle::{self, PlannedMachine};
 use muster_types::limits::PIECE_MAX;
 use muster_types::query::Force;
@@ -74,11 +75,7 @@ async fn change<C: Change>(
         path: format!("{ROOT}/bulk/{}/{}", resource.plural(), C::VERB),
         action: C::action(resource, body)?,
         force,
-        spares_out_of_service: !condition.is_empty()
-            && !selector
-                .r#where
-                .as_deref()
-                .is_some_and(lifecycle::asks_about_service),
+        spared_marks: spared_marks(&condition, &selector),
         until: Instant::now() + WORK_TIME,
         pending: Vec::new(),
         planned: 0,
@@ -129,6 +126,15 @@ async fn change<C: Change>(
     Ok(Json(work.answer.result(&app)))
 }
 
+/// The marks whose machines a request leaves out. One that only names its machines leaves out none.
+fn spared_marks(condition: &Condition, selector: &Selector) -> Vec<&'static str> {
+    let text = selector.r#where.as_deref().unwrap_or_default();
+    let marks = [MAINTENANCE, RETIRED].into_iter();
+    marks
+        .filter(|mark| !condition.is_empty() && !lifecycle::asks_for(mark, text))
+        .collect()
+}
+
 /// Refuses a `label` that may mean two sets of objects.
 async fn condition_of(
     app: &App,
@@ -164,7 +170,7 @@ struct Work<'a> {
     path: String,
     action: Action,
     force: Force,
-    spares_out_of_service: bool,
+    spared_marks: Vec<&'static str>,
     until: Instant,
     /// Objects whose outcome is not in the answer yet, in order.
     pending: Vec<(String, Result<Decision, Problem>)>,
@@ -197,11 +203,10 @@ impl Work<'_> {
     }
 
     async fn decide(&self, item: &Item) -> Result<Decision, Problem> {
-        if self.spares_out_of_service
-            && let Some(spared) = self
-                .app
-                .cluster
-                .read(|state| self.action.spares(state, item))
+        if let Some(spared) = self
+            .app
+            .cluster
+            .read(|state| self.action.spares(state, item, &self.spared_marks))
         {
             return Ok(Decision::Skip(spared));
         }

@@ -188,11 +188,14 @@ async fn a_machine_that_becomes_busy_after_the_check_is_skipped_too() {
 #[tokio::test]
 async fn a_repeated_request_lists_the_same_machines() {
     let api = site().await;
-    for expected in ["m6=no_agent", "m6=unknown"] {
+    for _ in 0..2 {
         let body = order("t", &["m1", "m6"]).to_string();
         let answer = api.call("POST", "/api/v1/jobs", &["idempotency-key: a"], body);
         let job = answer.await.expect(200).json();
-        assert_eq!((&job["id"], skipped(&job).as_str()), (&json!(1), expected));
+        assert_eq!(
+            (&job["id"], skipped(&job).as_str()),
+            (&json!(1), "m6=no_agent")
+        );
     }
 }
 

@@ -10,9 +10,9 @@ use serde_json::{Value, json};
 
 use crate::endpoint::Needs::OfKind;
 use crate::endpoint::{Dry, Endpoint, post};
-use crate::lifecycle::PlannedMachine;
 use crate::machines::LabelChanges;
 use crate::objects::is_kind;
+use crate::plan::PlannedMachine;
 use crate::resource::Resource;
 use crate::schema::{add_required, named};
 use crate::values::REVISION;

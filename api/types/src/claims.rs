@@ -9,9 +9,9 @@ use serde_json::{Value, json};
 
 use crate::endpoint::Needs::{Anywhere, Right};
 use crate::endpoint::{Dry, Endpoint, get, post};
-use crate::lifecycle::PlannedMachine;
 use crate::machines::{Install, UUID};
 pub use crate::machines::{PoolState, PooledMachine};
+use crate::plan::PlannedMachine;
 use crate::power::PowerOrder;
 use crate::values::{ADDRESS, ADDRESS6, Done, Fields, MAC, Page, REVISION, Time};
 use crate::writes::{CHECK_WARNING, IN_USE};

@@ -13,7 +13,7 @@ use crate::cluster::Nothing;
 use crate::endpoint::Media::File;
 use crate::endpoint::Needs::{OfKind, Right};
 use crate::endpoint::{Dry, Endpoint, Needs, delete, get, post};
-use crate::lifecycle::PlannedMachine;
+use crate::plan::PlannedMachine;
 use crate::values::{DIGEST, Done, Page, REVISION, Raw, Time};
 
 const READS: Needs = Right(Verb::Read, Scope::MACHINES);

@@ -37,6 +37,7 @@ pub mod machines;
 pub mod mask;
 pub mod nearest;
 pub mod objects;
+mod plan;
 pub mod power;
 pub mod problem;
 pub mod random;

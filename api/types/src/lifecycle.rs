@@ -8,27 +8,26 @@ use serde_json::json;
 use crate::bulk::{Bulk, BulkResult};
 use crate::endpoint::Needs::{OfKind, Right};
 use crate::endpoint::{Dry, Endpoint, get, post};
-use crate::fields::{MAINTENANCE, RETIRED, STATUS};
+use crate::fields::STATUS;
 use crate::machines::UUID;
+pub use crate::plan::{PlannedEffect, PlannedMachine};
 use crate::values::{Page, Time};
 
 /// Why a request for many machines skips one.
 pub const IN_MAINTENANCE: &str = "it is in maintenance";
 
-/// Whether a condition asks for `maintenance` or `retired`, as a field or as a status. Only then does a
-/// bulk action reach the machines that are out of service. A label with such a value does not count.
-pub fn asks_about_service(condition: &str) -> bool {
+/// Whether a condition asks for a mark, `maintenance` or `retired`, as a field or as a status. Only then does a
+/// bulk action reach the machines that have it. A label with such a value does not count.
+pub fn asks_for(mark: &str, condition: &str) -> bool {
     let spaced = condition
         .replace(['(', ')', ',', '"', '\''], " ")
         .replace('=', " = ");
     let words = Vec::from_iter(spaced.split_whitespace());
-    let is_service = |word: &&str| {
-        [MAINTENANCE, RETIRED].contains(&word.split(['.', '!']).next().unwrap_or_default())
-    };
+    let is_mark = |word: &&str| word.split(['.', '!']).next() == Some(mark);
     let mut comparisons = words.split(|word| ["and", "or"].contains(&word.to_lowercase().as_str()));
     comparisons.any(|comparison| match comparison {
-        [STATUS, "=" | "in", values @ ..] => values.iter().any(is_service),
-        [field, ..] => is_service(field),
+        [STATUS, "=" | "in", values @ ..] => values.iter().any(is_mark),
+        [field, ..] => is_mark(field),
         [] => false,
     })
 }
@@ -89,11 +88,6 @@ words! {
     }
 }
 
-words! {
-    /// What a destructive request does to a machine. `new` has no OS that Muster knows of.
-    pub enum PlannedEffect { New = "new", LosesOs = "loses_os", Skipped = "skipped" }
-}
-
 answers! {
     /// What is on the OS disk of a machine.
     pub struct DiskState {
@@ -115,16 +109,6 @@ answers! {
         pub by: String = "admin",
     }
 
-    /// One machine in the plan of a destructive request.
-    pub struct PlannedMachine {
-        /// Its name.
-        pub machine: String = "m1",
-        /// What the request does to it.
-        pub effect: PlannedEffect,
-        /// What is on its disk, or why it is skipped.
-        pub detail: String = "debian, installed on 2026-10-01",
-    }
-
     /// The secrets that are kept of a deleted machine.
     pub struct DeletedSecrets {
         /// The name that it had.
@@ -142,7 +126,7 @@ answers! {
 
 #[cfg(test)]
 mod tests {
-    use super::asks_about_service;
+    use super::asks_for;
 
     #[test]
     fn only_a_condition_that_asks_for_them_reaches_machines_in_maintenance() {
@@ -150,18 +134,18 @@ mod tests {
             "status=maintenance",
             "(labels.rack=r1) and (status in (failed, \"maintenance\"))",
             "maintenance.by=ana",
-            "retired",
         ] {
-            assert!(asks_about_service(asks), "{asks}");
+            assert!(asks_for("maintenance", asks), "{asks}");
         }
         for other in [
             "status!=installed",
-            "status!=retired",
-            "not retired",
+            "status!=maintenance",
+            "not maintenance",
+            "retired or labels.rack=r1",
             "labels.status=maintenance",
             "name~maintenance*",
         ] {
-            assert!(!asks_about_service(other), "{other}");
+            assert!(!asks_for("maintenance", other), "{other}");
         }
     }
 }

@@ -5,7 +5,7 @@ use schemars::json_schema;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use crate::lifecycle::PlannedMachine;
+use crate::plan::PlannedMachine;
 use crate::problem::{Code, ProblemReason};
 use crate::values::{Fields, REVISION};
 

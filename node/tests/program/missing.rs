@@ -32,7 +32,7 @@ const NOT_FOUND: i32 = 3;
 const ADDRESS: &str = "192.0.2.9";
 
 /// Commands that need other arguments, or that refuse in another way: the line, the exit code, and a part of the message.
-const BY_HAND: [(&str, i32, &str); 13] = [
+const BY_HAND: [(&str, i32, &str); 14] = [
     ("cluster replace typo typo", 4, "`typo` has not joined"),
     ("context remove typo", 2, "there is no context `typo`"),
     ("context use typo", 2, "there is no context `typo`"),
@@ -46,6 +46,7 @@ const BY_HAND: [(&str, i32, &str); 13] = [
         "typo",
     ),
     ("machines label typo a=b", NOT_FOUND, "typo"),
+    ("machines rebuild --holder typo", NOT_FOUND, "typo"),
     ("media mirror typo", 2, "no OS `typo`"),
     ("params unset a --profile typo", NOT_FOUND, "typo"),
     ("run typo a-1", NOT_FOUND, "typo"),

@@ -15,6 +15,7 @@ use muster_storage::{Command, Revision, State};
 use muster_types::bulk::{
     BiosAll, DeleteAll, FirmwareAll, InstallAll, LabelAll, PatchAll, PowerAll,
 };
+use muster_types::fields::{MAINTENANCE, RETIRED};
 use muster_types::lifecycle::{IN_MAINTENANCE, MaintainAll, PlannedMachine, RetireAll};
 use muster_types::query::Force;
 use muster_types::resource::Resource;
@@ -247,17 +248,21 @@ impl Change for PatchAll {
 }
 
 impl Action {
-    /// Says so if the item is a machine that is out of service for this action.
-    pub fn spares(&self, state: &State, item: &Item) -> Option<PlannedMachine> {
+    /// Says so if the item is a machine that one of these marks keeps from this action.
+    pub fn spares(&self, state: &State, item: &Item, marks: &[&str]) -> Option<PlannedMachine> {
         let Item::Object(record) = item else {
             return None;
         };
         let machine = Machine::of(&record.object)?.uuid;
         let why = match self {
             Self::Maintain(_) | Self::Retire(_) => return None,
-            _ if state.maintenance(machine).is_some() => IN_MAINTENANCE,
+            _ if marks.contains(&MAINTENANCE) && state.maintenance(machine).is_some() => {
+                IN_MAINTENANCE
+            }
             Self::Install(..)
-                if state.retirement(machine).is_some() && state.claim_of(machine).is_none() =>
+                if marks.contains(&RETIRED)
+                    && state.retirement(machine).is_some()
+                    && state.claim_of(machine).is_none() =>
             {
                 "it is retired"
             }

@@ -11,7 +11,7 @@ use muster_model::ObjectKind;
 use muster_types::ProblemReason;
 use muster_types::fields::{MAINTENANCE, STATUS};
 use muster_types::jobs::{Job, NewJob, ORDER_JOB};
-use muster_types::lifecycle::asks_about_service;
+use muster_types::lifecycle::asks_for;
 use muster_types::values::to_json;
 
 use super::params::Params;
@@ -86,7 +86,7 @@ impl Machines {
                 "no machine matches; nothing was done".to_owned(),
             ));
         }
-        if asks_about_service(&condition) {
+        if asks_for(MAINTENANCE, &condition) {
             return Ok((found, Vec::new()));
         }
         let in_maintenance = match matching_names(context, &format!("{STATUS}={MAINTENANCE}")).await

@@ -5,12 +5,12 @@ use std::time::Duration;
 
 use clap::Args;
 use muster_client::Call;
-use muster_types::bulk;
 use muster_types::bulk::{Bulk, BulkItem, BulkResult, Outcome};
 use muster_types::lifecycle::PlannedEffect;
 use muster_types::limits::PIECE_MAX;
 use muster_types::resource::Resource;
 use muster_types::values::to_json;
+use muster_types::{Code, bulk};
 use serde::Serialize;
 use serde_json::json;
 
@@ -141,11 +141,21 @@ impl Many {
             change,
         };
         let call = self.mode.of(call.newer().patience(PIECE_WAIT));
-        self.report(
-            context,
-            send_pieces(context, &call, body, keys).await?,
-            true,
-        )
+        let sent = send_pieces(context, &call, body, keys).await?;
+        let is_missing = |item: &Sent<BulkItem>| {
+            item.code
+                .as_ref()
+                .is_some_and(|code| code.0 == Code::NotFound.word())
+        };
+        if sent.outcomes.iter().all(is_missing) {
+            let reasons = Vec::from_iter(
+                sent.outcomes
+                    .iter()
+                    .filter_map(|item| item.reason.as_deref()),
+            );
+            return Err(Error::NotFound(reasons.join("; ")));
+        }
+        self.report(context, sent, true)
     }
 
     /// Prints what became of each object. It is an error unless all are as they should be.
