@@ -70,11 +70,11 @@ async fn a_machine_that_was_created_anew_keeps_its_own_secrets_unless_forced() {
     api.change("m1", json!({"params": {"secret": "newer"}}))
         .await;
     let request = json!({"with_secrets": true});
-    api.post(UNDELETE, &request).await.expect(200);
+    api.post(UNDELETE, &request).await.expect(201);
     assert_eq!(secrets(&api).await, ["newer", "only-copy"]);
     api.post(&format!("{UNDELETE}?force=true"), &request)
         .await
-        .expect(200);
+        .expect(201);
     assert_eq!(secrets(&api).await, ["disk-key", "only-copy"]);
 }
 

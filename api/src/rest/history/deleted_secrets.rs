@@ -48,7 +48,10 @@ async fn purge(
     if let Some(missing) = named.difference(&found).next()
         && !caller.repeats(&app)
     {
-        return Err(Problem::new(Code::NotFound, none_kept(missing)));
+        let why = format!(
+            "no secrets of a deleted machine `{missing}` are kept; see `muster machines deleted`"
+        );
+        return Err(Problem::new(Code::NotFound, why));
     }
     let commands = meant.iter().map(|deleted| {
         LifecycleCommand::PurgeSecrets {
@@ -59,10 +62,6 @@ async fn purge(
     });
     write(&app, caller, None, Command::Many(commands.collect())).await?;
     Ok(Json(app.cluster.read(|state| page(state, &meant))))
-}
-
-fn none_kept(key: &str) -> String {
-    format!("no secrets of a deleted machine `{key}` are kept; see `muster machines deleted`")
 }
 
 /// The deleted machines with secrets that may be read, the last deletion first.
@@ -109,7 +108,11 @@ pub(super) fn of_hardware(app: &App, rights: &Rights, machine: &Machine) -> Vec<
 pub(super) fn opened(app: &App, rights: &Rights, machine: &Machine) -> Result<Machine, Problem> {
     let deletions = of_hardware(app, rights, machine);
     if deletions.is_empty() {
-        return Err(Problem::new(Code::Conflict, none_kept(&machine.name)));
+        let why = format!(
+            "no secrets are kept for the UUID or the MACs of machine `{}`; see `muster machines deleted`, and if its NICs were replaced, add a former MAC to it",
+            machine.name
+        );
+        return Err(Problem::new(Code::Conflict, why));
     }
     let mut secrets = Machine::default();
     for deleted in deletions.into_iter().rev() {

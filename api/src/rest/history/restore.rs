@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use axum::extract::State;
+use axum::http::StatusCode;
 use axum::response::IntoResponse as _;
 use muster_raft::Kept;
 use muster_site::cluster_error::OrProblem as _;
@@ -142,9 +143,11 @@ pub async fn undelete(
     };
     // The newest version is the present one, unless somebody has changed the machine since it was read.
     let read = restore.earlier.revision;
-    restore
+    let answer = restore
         .over(present.as_ref().map(|record| (&record.object, read)))
-        .await
+        .await?;
+    // An undelete has one status, also if only the secrets come back.
+    Ok(Encoded::new((StatusCode::CREATED, answer).into_response()))
 }
 
 /// The write of an earlier version.
