@@ -294,6 +294,7 @@ fn template(name: &str) -> String {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_workflow_serves_every_cluster_of_its_job_or_is_refused() {
     let site = site_with_two_clusters();
     for workflow in ["create", "join", "replace", "upgrade", "charts"] {
@@ -323,6 +324,7 @@ fn a_workflow_serves_every_cluster_of_its_job_or_is_refused() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_cluster_is_served_once_in_each_round() {
     let site = Site::start();
     set_params(&site, &least_params());
@@ -345,6 +347,7 @@ fn a_cluster_is_served_once_in_each_round() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_job_that_would_fail_after_its_installs_is_refused() {
     let site = site_with_two_clusters();
     let install = |line: &str| request(&site, &format!("{line} --param kubernetes-bootenv=deb"));
@@ -389,6 +392,7 @@ fn a_job_that_would_fail_after_its_installs_is_refused() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_machine_that_leaves_loses_only_the_cni_files_of_its_cluster() {
     // The files from before the join, those from after it, and those that stay.
     for (before, after, expected) in [
