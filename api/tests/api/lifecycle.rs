@@ -1,6 +1,7 @@
 //! The status of machines, the plan of an install, and maintenance.
 
 use muster_storage::model::Status;
+use muster_types::lifecycle::asks_for;
 use serde_json::{Value, json};
 
 use crate::common::Api;
@@ -134,5 +135,26 @@ async fn maintenance_can_be_permitted_without_retirement() {
             )
             .await;
         assert_eq!(column(&answer.expect(200).json(), "outcome"), outcome);
+    }
+}
+
+#[test]
+fn only_a_condition_that_asks_for_them_reaches_machines_in_maintenance() {
+    for asks in [
+        "status=maintenance",
+        "(labels.rack=r1) and (status in (failed, \"maintenance\"))",
+        "maintenance.by=ana",
+    ] {
+        assert!(asks_for("maintenance", asks), "{asks}");
+    }
+    for other in [
+        "status!=installed",
+        "status!=maintenance",
+        "not maintenance",
+        "retired or labels.rack=r1",
+        "labels.status=maintenance",
+        "name~maintenance*",
+    ] {
+        assert!(!asks_for("maintenance", other), "{other}");
     }
 }

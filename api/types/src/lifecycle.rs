@@ -123,29 +123,3 @@ answers! {
         pub kept_until: Time,
     }
 }
-
-#[cfg(test)]
-mod tests {
-    use super::asks_for;
-
-    #[test]
-    fn only_a_condition_that_asks_for_them_reaches_machines_in_maintenance() {
-        for asks in [
-            "status=maintenance",
-            "(labels.rack=r1) and (status in (failed, \"maintenance\"))",
-            "maintenance.by=ana",
-        ] {
-            assert!(asks_for("maintenance", asks), "{asks}");
-        }
-        for other in [
-            "status!=installed",
-            "status!=maintenance",
-            "not maintenance",
-            "retired or labels.rack=r1",
-            "labels.status=maintenance",
-            "name~maintenance*",
-        ] {
-            assert!(!asks_for("maintenance", other), "{other}");
-        }
-    }
-}
