@@ -207,22 +207,23 @@ impl History {
         };
         let claim = self.world.state.claim_of(machine).unwrap().clone();
         let (holder, pool, id, sealed) = (claim.holder, claim.pool, claim.id, claim.sealed);
-        match self.chance.below(6) {
-            0 => self.commit(ClaimCommand::Finish { holder, pool, id }),
-            1 => self.commit(ClaimCommand::Seal {
+        let command = match self.chance.below(6) {
+            0 => ClaimCommand::Finish { holder, pool, id },
+            1 => ClaimCommand::Seal {
                 holder,
                 pool,
                 id,
                 sealed,
-            }),
-            2 => self.commit(ClaimCommand::Reseal {
+            },
+            2 => ClaimCommand::Reseal {
                 holder,
                 pool,
                 id,
                 sealed,
-            }),
+            },
             _ => return self.let_expire(tenant),
         };
+        self.commit(command);
     }
 
     /// A tenant gives its claim a lifetime, and does not react to the warning.
