@@ -15,7 +15,7 @@ use muster_types::bearer;
 use serde_json::Value;
 
 use crate::merge::Fields;
-use urls::{Syntax, masked, split_chat_url, split_url};
+use urls::{Syntax, masked, split_chat_url, urls_in};
 
 /// How the names of the fields and params end that have scripts or templates, without a final `s`.
 const CODE_NAMES: [&str; 7] = [
@@ -106,7 +106,7 @@ fn syntax_of(name: &str, text: &str) -> Syntax {
 pub fn has_hidden_part(name: &str, value: &Value) -> bool {
     match value {
         Value::String(text) if text.contains(HIDDEN) => {
-            let mut urls = text.split("://").skip(1).map(|rest| split_url(rest).0);
+            let mut urls = urls_in(text);
             let is_bare_url = text != HIDDEN && syntax_of(name, text) == Syntax::BareUrl;
             is_bare_url || urls.any(|url| url.contains(HIDDEN)) || bearer::has_masked_token(text)
         }
@@ -204,6 +204,11 @@ mod tests {
             (
                 "https://discordapp.com/api/webhooks/1/x{% endif %}",
                 "https://discordapp.com/api/webhooks/<secure>{% endif %}",
+            ),
+            (r"https:\/\/ana:pw@ci\/x", r"https:\/\/ana:<secure>@ci\/x"),
+            (
+                "https://${U:-ana}:${P:-pw}@ci/?token=${T:=abc}&sig=${S:?is-unset}",
+                "https://${U:-ana}:${P:-<secure>}@ci/?token=${T:=<secure>}&sig=${S:?is-unset}",
             ),
             ("https://ci/?token=12|abc", "https://ci/?token=<secure>"),
             ("T=mst_aB3456789012345678901234567890", "T=mst_<secure>"),

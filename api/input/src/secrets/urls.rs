@@ -28,6 +28,9 @@ const SECRET_PARAMETERS: [&str; 9] = [
 /// The same for parameters that have a credential only if their value is long.
 const AMBIGUOUS_PARAMETERS: [&str; 3] = ["key", "code", "auth"];
 
+/// Follows the scheme in JSON and in the expressions of `sed`.
+const ESCAPED_SCHEME_END: &str = r":\/\/";
+
 /// How the expressions of templates and scripts begin.
 const EXPRESSIONS: [&str; 3] = ["{{", "{%", "${"];
 
@@ -50,7 +53,30 @@ pub fn masked(text: &str, syntax: Syntax) -> String {
     if syntax == Syntax::BareUrl {
         return bearer::masked(masked_url(text, Syntax::Plain));
     }
-    let mut pieces = text.split("://");
+    let plain = masked_urls(text, "://", syntax, masked_url);
+    bearer::masked(masked_urls(
+        &plain,
+        ESCAPED_SCHEME_END,
+        syntax,
+        masked_escaped_url,
+    ))
+}
+
+/// The URLs in a text, without their schemes.
+pub fn urls_in(text: &str) -> impl Iterator<Item = &str> {
+    let starts = ["://", ESCAPED_SCHEME_END]
+        .into_iter()
+        .flat_map(|scheme_end| text.split(scheme_end).skip(1));
+    starts.map(|rest| split_url(rest).0)
+}
+
+fn masked_urls(
+    text: &str,
+    scheme_end: &str,
+    syntax: Syntax,
+    mask: fn(&str, Syntax) -> String,
+) -> String {
+    let mut pieces = text.split(scheme_end);
     let mut shown = pieces.next().unwrap_or_default().to_owned();
     for piece in pieces {
         let (url, rest) = split_url(piece);
@@ -63,13 +89,21 @@ pub fn masked(text: &str, syntax: Syntax) -> String {
         } else {
             syntax
         };
-        shown.extend(["://", &masked_url(url, syntax), rest]);
+        shown.extend([scheme_end, &mask(url, syntax), rest]);
     }
-    bearer::masked(shown)
+    shown
+}
+
+fn masked_escaped_url(url: &str, syntax: Syntax) -> String {
+    let plain = url.replace(r"\/", "/");
+    match masked_url(&plain, syntax) {
+        shown if shown == plain => url.to_owned(),
+        shown => shown.replace('/', r"\/"),
+    }
 }
 
 /// Splits the text after a `://` where the URL ends.
-pub fn split_url(text: &str) -> (&str, &str) {
+fn split_url(text: &str) -> (&str, &str) {
     let (word, _) = split_before(text, |sign| {
         sign.is_whitespace() || matches!(sign, '"' | '`')
     });
@@ -163,18 +197,49 @@ fn masked_value(text: &str, syntax: Syntax) -> String {
     if is_literal(literal, syntax) && !is_only_prefix {
         format!("{HIDDEN}{rest}")
     } else {
-        text.to_owned()
+        masked_default(text, syntax)
     }
+}
+
+/// Hides the value in a shell's `${NAME:-value}` or `${NAME:=value}`.
+fn masked_default(text: &str, syntax: Syntax) -> String {
+    let (expansion, rest) = split_before(text, |sign| sign == '}');
+    let (name, _) = split_before(expansion, |sign| {
+        matches!(sign, '-' | '=' | '?' | '+' | '#' | '%' | '/')
+    });
+    match expansion.split_at_checked(name.len() + 1) {
+        Some((head, value))
+            if head.starts_with("${")
+                && head.ends_with(['-', '='])
+                && is_literal(value, syntax) =>
+        {
+            format!("{head}{HIDDEN}{rest}")
+        }
+        _ => text.to_owned(),
+    }
+}
+
+/// Splits it into user and password. The user may be `${NAME:-value}`.
+fn split_userinfo(userinfo: &str) -> Option<(&str, &str)> {
+    let expansion_end = userinfo.find('}').filter(|_| userinfo.starts_with("${"));
+    let (_, password) = userinfo
+        .get(expansion_end.unwrap_or(0)..)?
+        .split_once(':')?;
+    Some((
+        userinfo.strip_suffix(password)?.strip_suffix(':')?,
+        password,
+    ))
 }
 
 fn masked_userinfo(userinfo: &str, syntax: Syntax) -> String {
     let is_token = |user: &str| user.len() >= TOKEN_LENGTH_MIN && is_literal(user, syntax);
-    match userinfo.split_once(':') {
+    match split_userinfo(userinfo) {
         // Some servers take a token as the user, with any password.
         Some((user, _)) if is_token(user) => HIDDEN.to_owned(),
         Some((user, password)) if is_literal(password, syntax) => format!("{user}:{HIDDEN}"),
+        Some((user, password)) => format!("{user}:{}", masked_default(password, syntax)),
         None if is_token(userinfo) => HIDDEN.to_owned(),
-        _ => userinfo.to_owned(),
+        None => userinfo.to_owned(),
     }
 }
 

@@ -9,6 +9,7 @@ use super::new_order;
 use crate::command::{Claimant, Rejection};
 use crate::journal::Act;
 use crate::rules::{check_name, invalid};
+use crate::state::objects::params::{Kept, resolve};
 use crate::state::table::{Context, State};
 use crate::{
     BIOS_PARAM, Batch, BiosSettings, BmcChange, ChangeNote, FirmwareUpdate, Machine, ObjectKind,
@@ -21,9 +22,20 @@ const BIOS_BYTES_MAX: usize = 8 << 10;
 impl State {
     /// The BIOS settings that a machine should have. They outlast a claim, so its params do not count.
     pub fn wanted_bios(&self, machine: &Machine) -> Result<BiosSettings, Rejection> {
-        let settings = match self.plain_param_without_claim(Some(machine), BIOS_PARAM) {
-            None | Some(Value::Null) => BiosSettings::new(),
-            Some(Value::Object(settings)) => settings.clone().into_iter().collect(),
+        let params = resolve(
+            Some(machine),
+            |name| self.profile(name),
+            self.param(BIOS_PARAM).into_iter(),
+        );
+        let settings = match params.get(BIOS_PARAM).map(|found| found.value) {
+            None | Some(Kept::Plain(Value::Null)) => BiosSettings::new(),
+            Some(Kept::Plain(Value::Object(settings))) => settings.clone().into_iter().collect(),
+            Some(Kept::Sealed(_)) => {
+                return Err(invalid(
+                    BIOS_PARAM,
+                    "is encrypted, and a value in it may be a password, which Muster does not set; set the param again without one",
+                ));
+            }
             Some(_) => {
                 return Err(invalid(
                     BIOS_PARAM,
