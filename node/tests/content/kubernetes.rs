@@ -41,10 +41,13 @@ fn least_params() -> Value {
     })
 }
 
-/// All params with their examples. The balancer stands in place of the shared address.
+/// All params with their examples. The balancer stands in place of the shared address. With a bootenv, the examples
+/// would be refused, because they do not describe one cluster.
 fn example_params() -> Value {
     let declared = kubernetes().declares.iter();
-    let wanted = declared.filter(|it| !it.secure && it.name != "kubernetes-address");
+    let wanted = declared.filter(|it| {
+        !it.secure && !["kubernetes-address", "kubernetes-bootenv"].contains(&it.name.as_str())
+    });
     Value::from_iter(wanted.map(|it| {
         let example = &it.schema.as_ref().unwrap()["examples"][0];
         (it.name.clone(), example.clone())

@@ -5,6 +5,7 @@ use std::fs;
 use crate::offered::stored;
 use crate::process::workstation::{Site, Workstation};
 use crate::process::{serve, started};
+use crate::roles::by;
 use crate::site_files::{logged_in, machines};
 
 const MEMBER: &str = "a member of Kubernetes cluster `prod`";
@@ -187,4 +188,32 @@ fn an_export_gives_a_purpose_only_to_a_machine_that_it_creates() {
     user.done("machines delete m1");
     user.done("apply -f out");
     user.check("machines list", 0, MEMBER);
+}
+
+#[test]
+fn a_role_that_lists_the_released_tasks_of_a_workflow_still_runs_it() {
+    let (user, site) = with_kubernetes();
+    user.done("machines label m1 kubernetes=prod kubernetes-role=control-plane");
+    let robot = "\
+- kind: role
+  name: status
+  rules:
+    - {verbs: [read, run], kinds: [machines]}
+    - {verbs: [read, use], kinds: [profiles, workflows]}
+    - {verbs: [read, use], kinds: [tasks], names: [kubernetes-report]}
+- {kind: user, name: status, roles: [status]}
+";
+    fs::write(user.path("robot.yaml"), robot).unwrap();
+    user.done("apply -f robot.yaml");
+    let robot = by(&user, &site, "status");
+    user.check(
+        &format!("{robot} run kubernetes-status m1 --dry-run"),
+        0,
+        "kubernetes-report-others",
+    );
+    user.check(
+        &format!("{robot} run kubernetes-backup m1 --dry-run"),
+        1,
+        "kubernetes-save-backup",
+    );
 }

@@ -3,6 +3,7 @@
 //! All nodes must decide alike, so a changed rule begins with a schema. New stored names need no entry here, because
 //! [`needs`](crate::schema::needs) finds their schema.
 
+pub(crate) mod added_steps;
 pub mod stored_texts;
 
 use crate::State;
