@@ -1,7 +1,7 @@
 //! The secrets of a deleted machine stay for a grace period.
 
 use muster_site::prepare::open_secret;
-use muster_storage::model::Object;
+use muster_storage::model::{Object, Status};
 use serde_json::json;
 
 use crate::common::Api;
@@ -103,4 +103,20 @@ async fn they_need_the_permission_for_secrets_and_are_gone_after_a_purge() {
         .expect(status);
     }
     api.post(UNDELETE, &request).await.problem(409);
+}
+
+#[tokio::test]
+async fn a_machine_that_was_created_anew_gets_its_os_back_with_its_secrets() {
+    let api = Api::with_machines(1).await;
+    api.change("m1", json!({"params": {"secret": "disk-key"}}))
+        .await;
+    api.install("m1").await;
+    api.finish_install("m1", Status::Done, "").await;
+    api.delete("/api/v1/machines/m1").await.expect(204);
+    api.apply(&json!([machine(1)])).await.expect(200);
+    assert_eq!(api.names("status=unknown").await, "m1");
+    api.post(UNDELETE, &json!({"with_secrets": true}))
+        .await
+        .expect(201);
+    assert_eq!(api.names("status=installed").await, "m1");
 }

@@ -94,3 +94,14 @@ async fn a_machine_in_maintenance_is_left_out() {
     assert_eq!(rebuilt.expect(200).json()["plan"][1]["effect"], "skipped");
     assert_eq!(api.names("phase=armed").await, "m1");
 }
+
+#[tokio::test]
+async fn the_install_disk_cannot_change_even_if_it_is_a_secure_param() {
+    let (api, _) = claimed().await;
+    api.apply(&json!([{"kind": "param", "name": "install-disk", "secure": true}]))
+        .await
+        .expect(200);
+    let request = json!({"holder": "db", "bootenv": "deb", "params": {"install-disk": "/dev/sdb"}});
+    let refusal = api.post(REBUILD, &request).await.expect(422).text;
+    assert!(refusal.contains("could erase a data disk"), "{refusal}");
+}

@@ -49,8 +49,7 @@ fn note(note: &ServiceNote) -> api::ServiceNote {
 /// A machine whose OS disk a request overwrites.
 pub fn overwritten(state: &State, machine: Uuid) -> PlannedMachine {
     let disk = state.lifecycle(machine).disk;
-    let since = disk.since.unwrap_or_default().to_string();
-    let day = since.split('T').next().unwrap_or_default();
+    let day = disk.since.unwrap_or_default().date();
     let (effect, detail) = match disk.contents {
         DiskContents::Os => (
             PlannedEffect::LosesOs,

@@ -217,10 +217,15 @@ fn new_values(
         asked.user_data.as_deref(),
     )?;
     let mut values = claim.params.clone();
+    values.extend(inputs::opened(app, claim)?);
+    // The state cannot compare encrypted values.
+    MachineClaim::check_same_disks(|name| {
+        given
+            .get(name)
+            .is_some_and(|new| values.get(name) != Some(new))
+    })?;
     if asked.replace {
         values.retain(|name, _| MachineClaim::DISK_PARAMS.contains(&name.as_str()));
-    } else {
-        values.extend(inputs::opened(app, claim)?);
     }
     values.extend(given);
     inputs::check_size(&values)?;

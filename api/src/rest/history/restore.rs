@@ -9,7 +9,7 @@ use muster_raft::Kept;
 use muster_site::cluster_error::OrProblem as _;
 use muster_storage::Revision;
 use muster_storage::access::{Target, Verb};
-use muster_storage::command::PutMode;
+use muster_storage::command::{LifecycleCommand, PutMode};
 use muster_storage::model::{Machine, Object};
 use muster_types::audit::{Revert, Undelete};
 use muster_types::objects::Item;
@@ -28,7 +28,7 @@ use crate::rest::request::extract::Key;
 use crate::rest::request::extract::Kind;
 use crate::rest::write::conditions::Conditions;
 use crate::rest::write::in_use::with_warnings;
-use crate::rest::write::{ATTEMPTS, AuthenticatedCaller, busy};
+use crate::rest::write::{ATTEMPTS, AuthenticatedCaller, busy, write};
 use crate::{App, Shared};
 
 pub async fn revert(
@@ -146,6 +146,12 @@ pub async fn undelete(
     let answer = restore
         .over(present.as_ref().map(|record| (&record.object, read)))
         .await?;
+    if let (true, Object::Machine(machine)) = (with_secrets, &restore.earlier.object) {
+        let command = LifecycleCommand::RestoreDisk {
+            machine: machine.uuid,
+        };
+        write(&app, caller.for_object("disk"), None, command.into()).await?;
+    }
     // An undelete has one status, also if only the secrets come back.
     Ok(Encoded::new((StatusCode::CREATED, answer).into_response()))
 }

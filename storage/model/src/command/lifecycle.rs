@@ -31,6 +31,11 @@ pub enum LifecycleCommand {
         /// The set.
         set: SetName,
     },
+    /// Says that a machine is the deleted one with the same MAC. If its disk is unknown, it gets the record of that one.
+    RestoreDisk {
+        /// The machine.
+        machine: Uuid,
+    },
     /// Deletes the secrets of a deleted machine before its grace period ends.
     PurgeSecrets {
         /// The UUID that it had.

@@ -116,6 +116,12 @@ impl DeletedMachine {
         self.sealed.values().chain(password)
     }
 
+    /// Whether a machine has its UUID or one of its MACs.
+    pub fn is_hardware_of(&self, machine: &Machine) -> bool {
+        self.lifecycle.machine == machine.uuid
+            || self.macs.iter().any(|mac| machine.macs.contains(mac))
+    }
+
     /// A machine that has only what is kept.
     pub fn machine(&self) -> Machine {
         Machine {

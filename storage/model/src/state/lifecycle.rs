@@ -67,6 +67,7 @@ impl State {
                     self.write_lifecycle(context, lifecycle, action, reason.as_deref());
                 }
             }
+            LifecycleCommand::RestoreDisk { machine } => self.restore_disk(*machine)?,
             LifecycleCommand::KeepPruned { name, set } => self.keep_pruned(name, set),
             LifecycleCommand::PurgeSecrets { machine, revision } => {
                 self.purge_secrets(context, *machine, *revision)

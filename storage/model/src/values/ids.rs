@@ -49,6 +49,14 @@ impl Timestamp {
         Self(self.0.saturating_add(secs.saturating_mul(1000)))
     }
 
+    /// Its date in UTC, such as `2026-10-01`.
+    pub fn date(self) -> String {
+        self.to_string()
+            .chars()
+            .take_while(|sign| *sign != 'T')
+            .collect()
+    }
+
     /// The whole seconds from `earlier` to this time, or 0 if `earlier` is later.
     pub fn secs_since(self, earlier: Self) -> u64 {
         self.0.saturating_sub(earlier.0) / 1000

@@ -27,8 +27,7 @@ pub fn of_pruned(state: &State, now: Timestamp, deleted: &[(ObjectKind, String)]
             "lost, because the setting `deleted_secrets_days` is 0".to_owned()
         } else {
             // Only the day, so that an apply says the same as its dry run.
-            let end = end.to_string();
-            let day = end.split('T').next().unwrap_or_default();
+            let day = end.date();
             format!("kept until {day}, for {}", undelete(name))
         };
         Some(Warning {

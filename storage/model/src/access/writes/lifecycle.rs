@@ -16,6 +16,10 @@ impl Check<'_> {
         match command {
             LifecycleCommand::Maintenance { machine, .. } => writes(*machine, "maintenance"),
             LifecycleCommand::Retirement { machine, .. } => writes(*machine, "retired"),
+            LifecycleCommand::RestoreDisk { machine } => self.rights.require(
+                Verb::Write,
+                &Target::machine(self.machine(*machine)?).any_field(),
+            ),
             // It stands in for a deletion, so a prune needs no further permission.
             LifecycleCommand::KeepPruned { name, .. } => self
                 .stored(Verb::Delete, ObjectKind::Machine, name)

@@ -53,12 +53,7 @@ impl State {
         }
         self.check_inputs(&order.params, &order.sealed)?;
         self.check_allowed_params(pool, &order.params, &order.sealed)?;
-        let is_changed = |name: &&str| order.params.get(*name) != known.params.get(*name);
-        if let Some(name) = MachineClaim::DISK_PARAMS.into_iter().find(is_changed) {
-            let problem =
-                format!("a rebuild cannot change `{name}`, because that could erase a data disk");
-            return Err(invalid("params", &problem));
-        }
+        MachineClaim::check_same_disks(|name| order.params.get(name) != known.params.get(name))?;
         self.check_rebuildable(order)?;
         let claim = MachineClaim {
             bootenv: Some(order.bootenv.clone()),
@@ -87,5 +82,18 @@ impl State {
             self.check_installs(&order.bootenv, name)?;
         }
         Ok(())
+    }
+}
+
+impl MachineClaim {
+    /// Refuses a rebuild that changes one of [`MachineClaim::DISK_PARAMS`].
+    pub fn check_same_disks(is_changed: impl Fn(&str) -> bool) -> Result<(), Rejection> {
+        match Self::DISK_PARAMS.into_iter().find(|name| is_changed(name)) {
+            Some(name) => Err(invalid(
+                "params",
+                &format!("a rebuild cannot change `{name}`, because that could erase a data disk"),
+            )),
+            None => Ok(()),
+        }
     }
 }

@@ -11,7 +11,9 @@ use crate::journal::Act;
 use crate::rules::invalid;
 use crate::state::row::{Row, RowKey};
 use crate::state::table::{Context, State};
-use crate::{DeletedMachine, Feature, Lifecycle, Machine, Object, Revision, Timestamp};
+use crate::{
+    DeletedMachine, DiskContents, Feature, Lifecycle, Machine, Object, Revision, Timestamp,
+};
 
 /// The grace period, unless the settings have another.
 const DEFAULT_DAYS: u16 = 30;
@@ -116,6 +118,19 @@ impl State {
                 ..deleted
             });
         }
+    }
+
+    pub(super) fn restore_disk(&mut self, uuid: Uuid) -> Result<(), Rejection> {
+        let (machine, known) = (self.named_machine(uuid)?, self.lifecycle(uuid));
+        let newest = self
+            .deleted_machines()
+            .filter(|deleted| deleted.is_hardware_of(machine))
+            .max_by_key(|deleted| deleted.revision);
+        if let Some(deleted) = newest.filter(|_| known.disk.contents == DiskContents::Unknown) {
+            let disk = deleted.lifecycle.disk.clone();
+            self.put_lifecycle(Lifecycle { disk, ..known });
+        }
+        Ok(())
     }
 
     pub(super) fn purge_secrets(

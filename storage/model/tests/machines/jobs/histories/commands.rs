@@ -54,4 +54,4 @@ classify! { ClaimCommand touches: Offer Withdraw Claim Release Finish Reseal Ext
 classify! { JobCommand touches: Order Steer Delete Start Appeared Report Tidy Invite Enroll Bind Dismiss; }
 classify! { PowerCommand touches: Order Cancel Take Report Saw SawHealth Forget Resume Change Note ConfirmFlashEnded; }
 classify! { DiscoveryCommand touches: Found Inventory Judge Ignore Forget Expire ForgetMarks; }
-classify! { LifecycleCommand touches: Maintenance Retirement KeepPruned PurgeSecrets ResealSecrets; }
+classify! { LifecycleCommand touches: Maintenance Retirement KeepPruned RestoreDisk PurgeSecrets ResealSecrets; }

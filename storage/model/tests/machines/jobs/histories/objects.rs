@@ -178,6 +178,9 @@ impl History {
 
     fn tend_deleted_secrets(&mut self) {
         for deleted in Vec::from_iter(self.world.state.deleted_machines().cloned()) {
+            self.commit(LifecycleCommand::RestoreDisk {
+                machine: deleted.lifecycle.machine,
+            });
             let purge = LifecycleCommand::PurgeSecrets {
                 machine: deleted.lifecycle.machine,
                 revision: deleted.revision,
