@@ -26,6 +26,15 @@ add_disk_drivers ipmi_{si,ssif,devintf} efivarfs vmd
 # The BMC of an arm64 server is usually on an I2C bus.
 [ "$debian_arch" = amd64 ] || add_modules i2c-{designware-platform,thunderx,xlp9xx}
 
+# The power button. On arm64 it is often wired to a GPIO controller.
+add_modules button evdev
+# shellcheck disable=SC2046 # A list of names.
+[ "$debian_arch" = amd64 ] || add_modules gpio_keys $(drivers gpio)
+install -D /dev/stdin "$root/etc/acpi/PWRF/00000080" <<'BUTTON'
+#!/bin/busybox sh
+poweroff -f
+BUTTON
+
 cat >"$root/init" <<'INIT'
 #!/bin/busybox sh
 . /etc/start.sh
@@ -39,6 +48,11 @@ again() {
     sleep 10
     reboot -f
 }
+
+# acpid watches only the buttons that exist when it starts.
+load_drivers
+modprobe -q evdev
+(acpid -d >/dev/null 2>&1 &)
 
 connect_boot_nic || again "the network does not work"
 # The machine may wait for longer than its lease lasts. The subshell keeps `fetch` from waiting for this.

@@ -105,7 +105,7 @@ cat >"$system/etc/inittab" <<'INITTAB'
 ::sysinit:/etc/rescue/start
 ::once:/bin/sh /etc/rescue/machine.sh
 ::ctrlaltdel:/sbin/reboot
-::shutdown:/bin/umount -a -r
+::shutdown:/etc/rescue/stop
 INITTAB
 install -D /dev/stdin "$system/etc/rescue/start" <<'START'
 #!/bin/sh
@@ -123,8 +123,24 @@ udevadm trigger --action=add
 ssh-keygen -q -N '' -C '' -t ed25519 -f /etc/ssh/ssh_host_ed25519_key
 # A broken disk must not keep people out for long.
 udevadm settle --timeout=60
+# acpid watches only the buttons that exist when it starts.
+modprobe -qa button evdev
+busybox acpid
 /usr/sbin/sshd
 START
+install -D /dev/stdin "$system/etc/acpi/PWRF/00000080" <<'BUTTON'
+#!/bin/sh
+exec /sbin/poweroff
+BUTTON
+# init ends the programs only after this script, but a file system that one of them writes to cannot be unmounted.
+install /dev/stdin "$system/etc/rescue/stop" <<'STOP'
+#!/bin/sh
+kill -TERM -1
+sleep 2
+kill -KILL -1
+sleep 1
+umount -a -r
+STOP
 # It never takes the address away, so sessions last while the lease is renewed or no node answers.
 install /dev/stdin "$system/etc/rescue/lease" <<'LEASE'
 #!/bin/sh

@@ -2,7 +2,8 @@
 
 use std::fmt::{self, Display};
 use std::fs;
-use std::io::Read;
+use std::io::{Read, Write as _};
+use std::os::unix::net::UnixStream;
 use std::path::{Path, PathBuf};
 use std::process::{Child, ExitStatus, Stdio};
 use std::sync::Arc;
@@ -145,9 +146,13 @@ impl Machine {
         let mut qemu = lab.on_switch(emulator);
         qemu.args(board);
         qemu.args([
-            "-accel", "tcg", "-m", "512", "-display", "none", "-serial", "stdio", "-monitor",
-            "none",
+            "-accel", "tcg", "-m", "512", "-display", "none", "-serial", "stdio",
         ])
+        .arg("-monitor")
+        .arg(format!(
+            "unix:{},server=on,wait=off",
+            monitor(lab, &tap).display()
+        ))
         .args(["-no-reboot", "-nodefaults"])
         .args([
             "-netdev",
@@ -299,6 +304,16 @@ impl Machine {
         .with_context(|| format!("serial port:\n{}", self.tail()))
     }
 
+    /// Presses its power button once, and waits until Linux has powered it off.
+    pub fn shut_down(&mut self, timeout: Duration) -> Result<()> {
+        let mut socket = UnixStream::connect(monitor(&self.lab, &self.tap))
+            .context("connecting to QEMU's monitor")?;
+        socket.write_all(b"system_powerdown\n")?;
+        // QEMU would also end after a reboot.
+        self.wait_for("reboot: Power down", timeout)?;
+        self.wait_off(timeout).map(drop)
+    }
+
     /// Whether it has not switched itself off.
     pub fn is_on(&mut self) -> bool {
         matches!(self.child.try_wait(), Ok(None))
@@ -359,6 +374,11 @@ impl Console {
     }
 }
 
+/// The socket at which the QEMU of a machine takes commands.
+fn monitor(lab: &Lab, tap: &str) -> PathBuf {
+    lab.dir().join(format!("{tap}-monitor"))
+}
+
 /// Variables of an OVMF with HTTP Boot before PXE. OVMF orders entries as it finds them, so an unplugged machine makes
 /// them, once for each MAC.
 fn http_first(lab: &Lab, mac: &str) -> Result<PathBuf> {
@@ -398,7 +418,7 @@ fn without_ipv6(mut variables: Vec<u8>) -> Result<Vec<u8>> {
 fn record(mut serial: impl Read, mut log: fs::File, console: &Mutex<Console>, powered_on: Instant) {
     let mut buffer = [0; 4096];
     while let Ok(length @ 1..) = serial.read(&mut buffer) {
-        let _ = std::io::Write::write_all(&mut log, &buffer[..length]);
+        let _ = log.write_all(&buffer[..length]);
         let mut console = console.lock();
         console.take(&buffer[..length], powered_on.elapsed());
     }

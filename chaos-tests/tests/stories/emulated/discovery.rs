@@ -225,6 +225,16 @@ fn one_rule_installs_an_unknown_machine() -> Result<()> {
     })
 }
 
+#[test]
+#[ignore = "needs the lab"]
+fn a_waiting_machine_shuts_down_by_the_button() -> Result<()> {
+    Site::run(SMALL, |site| {
+        let mut machine = Machine::boot(site.cluster.lab(), Firmware::Bios, MAC)?;
+        machine.wait_for("muster machines accept", 2 * BOOT)?;
+        machine.shut_down(BOOT)
+    })
+}
+
 mod long {
     use super::*;
 

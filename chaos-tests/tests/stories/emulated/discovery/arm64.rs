@@ -122,7 +122,7 @@ steps: [{boot: rescue}, {task: uname}, {task: erase}]
                 root.context("the rescue system has not said its address")?
             ))?;
             ensure!(said.trim() == "arm1-rescue", "{said}");
-            Ok(())
+            machine.shut_down(BOOT)
         }
     }
 

@@ -5,6 +5,7 @@ use muster_chaos::checks::proof::{self, Arch, Degree};
 use muster_chaos::lab::machine::{Firmware, Machine};
 
 use super::{STEP, Site, has_all};
+use crate::BOOT;
 
 /// Leaves a RAID and a volume group, which most systems start as soon as they see them.
 const WORK: &str = "
@@ -17,13 +18,26 @@ lvcreate --size 8M data
 smartctl --health /dev/disk/by-id/nvme-*_lvm
 sync";
 
+/// Leaves a program that has a file open for writing.
+const WRITE: &str = "
+mkfs.ext4 -q /dev/nvme0n1
+mount /dev/nvme0n1 /mnt
+setsid sleep 9999 </dev/null >/mnt/open 2>&1 &";
+
 #[test]
 #[ignore = "needs the lab"]
-fn it_comes_up_by_bios() -> Result<()> {
+fn it_comes_up_by_bios_and_shuts_down_by_the_button() -> Result<()> {
     Site::run(|site| {
         site.add("rescue")?;
         site.muster("machines boot web1 --bootenv rescue")?;
-        is_reached(site, &mut site.start(Firmware::Bios, &[])?)
+        site.disk("data", 32)?;
+        let mut machine = site.start(Firmware::Bios, &["data"])?;
+        is_reached(site, &mut machine)?;
+        site.ssh(&site.root()?, WRITE)?;
+        machine.shut_down(BOOT)?;
+        let file_system = site.shell("/sbin/dumpe2fs -h data")?;
+        ensure!(!file_system.contains("needs_recovery"), "{file_system}");
+        Ok(())
     })
 }
 
