@@ -4,6 +4,9 @@ use serde_json::{Value, json};
 
 const LOG: &str = "/redfish/v1/Systems/1/Logs/SEL";
 
+/// The part is named later than a cell of a table ends.
+const EVENT: &str = "The cooling of the system is no longer redundant, because Fan 2 has failed";
+
 /// What a controller reports of its hardware. Its log has one event, about a fan.
 #[derive(Debug, Default)]
 pub struct Hardware {
@@ -21,7 +24,7 @@ impl Hardware {
         Some(match (method, path) {
             ("GET", "/1/Logs") => json!({"Members": [{"@odata.id": LOG}]}),
             ("GET", "/1/Logs/SEL") => json!({"Entries": {"@odata.id": format!("{LOG}/Entries")}}),
-            ("GET", "/1/Logs/SEL/Entries") => json!({"Members": [{"Message": "Fan 2 has failed"}]}),
+            ("GET", "/1/Logs/SEL/Entries") => json!({"Members": [{"Message": EVENT}]}),
             ("PATCH", "/1") => {
                 self.is_lit = body["LocationIndicatorActive"].as_bool()?;
                 json!({})
