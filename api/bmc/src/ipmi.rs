@@ -2,6 +2,7 @@
 
 mod events;
 mod hardware;
+mod identity;
 mod packet;
 mod session;
 pub mod sol;
@@ -20,7 +21,6 @@ use crate::order::{Controller, Fence, Firmware, NotSet, Permit, Status, Unsent};
 use crate::{LOGIN_PAUSE, Login, Target, problem, redfish};
 use session::{Command, Session};
 
-const GET_SYSTEM_GUID: Command = (0x06, 0x37);
 const GET_CHASSIS_STATUS: Command = (0x00, 0x01);
 const CHASSIS_CONTROL: Command = (0x00, 0x02);
 const SET_BOOT_OPTIONS: Command = (0x00, 0x08);
@@ -112,11 +112,7 @@ impl Ipmi {
             }
             opened => opened?,
         };
-        let (code, guid) = session.ask(GET_SYSTEM_GUID, &[]).await?;
-        let guid = <[u8; 16]>::try_from(guid)
-            .ok()
-            .filter(|_| code == 0)
-            .unwrap_or(session.guid);
+        let guid = identity::system_guid(&mut session).await?;
         self.identity.guid = real_uuid(&Uuid::from_bytes_le(guid).to_string());
         Ok(self.session.insert(session))
     }

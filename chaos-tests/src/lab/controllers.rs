@@ -31,7 +31,7 @@ pub const USER: &str = "root";
 /// See [`USER`].
 pub const PASSWORD: &str = "seven-green-herons";
 /// The host of all simulated controllers. Each has a port of its own, from the first one on.
-const ADDRESS: Ipv4Addr = Ipv4Addr::new(10, 77, 0, 7);
+pub const ADDRESS: Ipv4Addr = Ipv4Addr::new(10, 77, 0, 7);
 const FIRST_PORT: u16 = 20_000;
 /// The network behind this host, if each controller has an address of its own instead, and the first of these.
 const NETWORK: &str = "10.81.0.0/16";
@@ -42,7 +42,8 @@ const BACKLOG: i32 = 2048;
 /// What tells one controller from another.
 #[derive(Clone, Copy, Debug)]
 enum Wiring {
-    Ports,
+    /// They count up from that of the first.
+    Ports(SocketAddr),
     Addresses,
 }
 
@@ -50,7 +51,7 @@ impl Wiring {
     /// Where a controller is reached.
     fn socket(self, number: usize) -> SocketAddr {
         match self {
-            Self::Ports => (ADDRESS, FIRST_PORT + number as u16).into(),
+            Self::Ports(first) => (first.ip(), first.port() + number as u16).into(),
             Self::Addresses => {
                 let address = Ipv4Addr::from_bits(FIRST_ADDRESS.to_bits() + number as u32);
                 (address, FIRST_PORT).into()
@@ -64,7 +65,7 @@ impl Wiring {
             return None;
         };
         match self {
-            Self::Ports => socket.port().checked_sub(FIRST_PORT).map(usize::from),
+            Self::Ports(first) => socket.port().checked_sub(first.port()).map(usize::from),
             Self::Addresses => {
                 let number = socket.ip().to_bits().checked_sub(FIRST_ADDRESS.to_bits())?;
                 usize::try_from(number).ok()
@@ -75,7 +76,7 @@ impl Wiring {
     /// Listens for so many controllers.
     fn listen(self, count: usize) -> Result<Vec<TcpListener>> {
         let sockets = match self {
-            Self::Ports => Vec::from_iter((0..count).map(|number| self.socket(number))),
+            Self::Ports(_) => Vec::from_iter((0..count).map(|number| self.socket(number))),
             Self::Addresses => vec![SocketAddr::from((Ipv4Addr::UNSPECIFIED, FIRST_PORT))],
         };
         let listen = |socket: SocketAddr| {
@@ -131,6 +132,8 @@ pub struct Controller {
     pub health: Health,
     /// The serial of its machine.
     pub serial: String,
+    /// The UUID of its machine.
+    pub uuid: Option<&'static str>,
     /// The MAC of its machine.
     pub mac: String,
     /// Whether the machine is on.
@@ -163,18 +166,24 @@ pub struct Controllers {
 impl Controllers {
     /// Plugs in this many. Their machines are off.
     pub fn start(lab: &Lab, count: usize) -> Result<Self> {
-        Self::start_by(lab, count, Wiring::Ports)
+        let host = lab.host("controllers", Some(ADDRESS))?;
+        Self::start_on(host, (ADDRESS, FIRST_PORT).into(), count)
+    }
+
+    /// The same on a given host, at the ports from `first` on.
+    pub fn start_on(host: Host, first: SocketAddr, count: usize) -> Result<Self> {
+        Self::start_by(host, count, Wiring::Ports(first))
     }
 
     /// The same behind a router, to which `clients` get a route. All together need only one open file.
     pub fn start_routed(lab: &Lab, count: usize, clients: &[&Host]) -> Result<Self> {
-        let controllers = Self::start_by(lab, count, Wiring::Addresses)?;
+        let host = lab.host("controllers", Some(ADDRESS))?;
+        let controllers = Self::start_by(host, count, Wiring::Addresses)?;
         controllers.host.play_network(NETWORK, clients)?;
         Ok(controllers)
     }
 
-    fn start_by(lab: &Lab, count: usize, wiring: Wiring) -> Result<Self> {
-        let host = lab.host("controllers", Some(ADDRESS))?;
+    fn start_by(host: Host, count: usize, wiring: Wiring) -> Result<Self> {
         let made = rcgen::generate_simple_self_signed(["controller".to_owned()])?;
         let key = made.signing_key.serialize_der().try_into();
         #[allow(deprecated)] // The provider of the whole program is the nodes' own.

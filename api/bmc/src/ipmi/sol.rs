@@ -2,13 +2,14 @@
 
 use std::time::Duration;
 
-use muster_model::{BmcCause, BmcProblem, BmcProtocol};
+use muster_model::{BmcCause, BmcIdentity, BmcProblem, BmcProtocol};
 use tokio::sync::mpsc::Receiver;
 use tokio::time::{Instant, sleep_until};
 
+use super::identity;
 use super::session::{Command, Session};
 use super::sol_stream::SolStream;
-use crate::{Target, problem};
+use crate::{Target, problem, protocol_in_use};
 
 const ACTIVATE: Command = (0x06, 0x48);
 const DEACTIVATE: Command = (0x06, 0x49);
@@ -39,11 +40,17 @@ pub struct Sol {
 
 impl Sol {
     /// Logs in and activates SOL. With `evict`, a program that has the console loses it.
-    pub async fn open(mut target: Target, evict: bool) -> Result<Self, BmcProblem> {
-        if matches!(
-            (target.protocol, target.certificate),
-            (Some(BmcProtocol::Redfish), _) | (None, Some(_))
-        ) {
+    ///
+    /// `machine` is what the BMC has just reported at the target's address. `is_host_shared` says that the BMC of
+    /// another machine has the same host.
+    pub async fn open(
+        mut target: Target,
+        machine: &BmcIdentity,
+        is_host_shared: bool,
+        evict: bool,
+    ) -> Result<Self, BmcProblem> {
+        let required_guid = identity::required_guid(&target, machine, is_host_shared).await?;
+        if protocol_in_use(target.protocol, target.certificate) == BmcProtocol::Redfish {
             // That is the port of Redfish.
             target.port = None;
         }
@@ -51,7 +58,13 @@ impl Sol {
             let hint = "if IPMI is off, use `muster machines bmc ssh`";
             problem(failure.cause, format!("{failure}; {hint}"))
         })?;
-        match activate(&mut session, evict).await {
+        let activated = async {
+            if let Some(guid) = required_guid {
+                identity::check(&mut session, guid).await?;
+            }
+            activate(&mut session, evict).await
+        };
+        match activated.await {
             Ok(activation) => Ok(Self {
                 session,
                 activation,

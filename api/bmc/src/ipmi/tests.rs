@@ -209,7 +209,7 @@ async fn health_events_firmware_and_locator_work_by_ipmi() {
     };
     let mut session = Session::new(Target::new(&bmc, PASSWORD.to_owned(), |_| None).unwrap());
     session.status().await.unwrap();
-    assert_eq!(session.health().unwrap().faults, ["Cooling"]);
+    assert_eq!(session.health().await.unwrap().faults, ["Cooling"]);
     let events = session.events().await.unwrap();
     assert_eq!(events[0].message, "Power supply sensor 0x01: failed");
     assert_eq!(events[0].at, None);

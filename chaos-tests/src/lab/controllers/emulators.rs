@@ -20,6 +20,9 @@ const START: Duration = Duration::from_secs(120);
 /// The MAC that `ipmi_sim` says it has.
 pub const MAC: &str = "52:54:00:00:01:08";
 
+/// The GUID that `ipmi_sim` reports.
+pub const GUID: &str = "3f1c9a52b7d04e6a8c215d9e07a4b6f3";
+
 /// The machine and the network settings of `ipmi_sim`, which calls it with `get NAME…` or `set NAME VALUE…`.
 const CHASSIS: &str = r#"cd "$(dirname "$0")"
 verb=$1
@@ -63,7 +66,7 @@ impl Emulator {
         let serial_address = serial.local_addr()?;
         let lan = format!(
             "name \"m\"\nset_working_mc 0x20\nstartlan 1\naddr {ADDRESS} 623\npriv_limit admin\n\
-             allowed_auths_admin md5\nguid 3f1c9a52b7d04e6a8c215d9e07a4b6f3\nlan_config_program {chassis}\nendlan\n\
+             allowed_auths_admin md5\nguid {GUID}\nlan_config_program {chassis}\nendlan\n\
              sol \"tcp:{serial_address}\" 115200\n\
              chassis_control {chassis}\nserial 15 {ADDRESS} {INSIDE_PORT} codec VM\n\
              user 2 true \"{USER}\" \"{PASSWORD}\" admin 10 md5\n"

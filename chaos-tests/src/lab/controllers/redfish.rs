@@ -98,6 +98,7 @@ impl Controller {
         json!({
             "Manufacturer": self.vendor(),
             "SerialNumber": serial,
+            "UUID": self.uuid,
             "SKU": sku,
             "Model": "R1",
             "BiosVersion": self.hardware.bios_version,

@@ -8,8 +8,8 @@ use std::process::{Child, Stdio};
 
 use anyhow::{Context, Result, ensure};
 use muster_chaos::lab::cluster::Cluster;
-use muster_chaos::lab::controllers::emulators::Emulator;
-use muster_chaos::lab::controllers::{PASSWORD, USER};
+use muster_chaos::lab::controllers::emulators::{Emulator, GUID};
+use muster_chaos::lab::controllers::{Controllers, Make, PASSWORD, USER};
 use muster_chaos::lab::machine::{Firmware, Machine};
 use muster_chaos::lab::{content, payload, wait_until};
 use serde_json::Value;
@@ -47,6 +47,20 @@ fn wait_for_log(cluster: &Cluster, text: &str) -> Result<String> {
         ensure!(log.contains(text), "{log} {}", console["problem"]);
         Ok(Some(log.to_owned()))
     })
+}
+
+/// Also checks that the console has never been open.
+fn wait_for_refusal(cluster: &Cluster, words: &str) -> Result<()> {
+    wait_until("the recording to be refused", BOOT, || {
+        fails_with(&machines(cluster, "console m1 --log")?, words).map(Some)
+    })
+}
+
+fn take_over(cluster: &Cluster) -> Result<()> {
+    cluster
+        .cli(&["machines", "console", "m1", "--take-over"])?
+        .ok()
+        .map(drop)
 }
 
 fn record_an_install(cluster: &Cluster) -> Result<()> {
@@ -89,6 +103,47 @@ fn ipmi_sim_is_recorded_and_typed_on_and_the_next_tenant_sees_nothing() -> Resul
         cluster.apply("kind: workflow\nname: release\nsteps: [{approve: 'Clean?'}]\n")?;
         machines(cluster, "offer m1 --pool ci --yes")?.ok()?;
         fails_with(&machines(cluster, "console m1 --log")?, "no console output")
+    })
+}
+
+const OTHER_UUID: Option<&str> = Some("4c4c4544-0058-4b10-8032-b7c04f513533");
+
+cases! {
+    sol_refuses_another_machine_at_port_623: beside_redfish(&[":444"], OTHER_UUID, Some("reports the GUID"));
+    sol_refuses_another_machine_on_a_shared_host: beside_redfish(&["", ":444"], OTHER_UUID, Some("reports the GUID"));
+    sol_refuses_a_second_system_without_a_uuid: beside_redfish(&["/redfish/v1/Systems/HGX_Baseboard_0"], None, Some("no UUID"));
+    sol_accepts_the_same_guid_beside_another_port: beside_redfish(&[":444"], Some(GUID), None);
+    sol_accepts_the_only_system_of_an_ordinary_bmc: beside_redfish(&["/redfish/v1/Systems/1"], OTHER_UUID, None);
+}
+
+/// The host of `ipmi_sim` has Redfish at the ports 443 and 444. `url_ends` are those of the BMCs of `m1`, `m2` ….
+fn beside_redfish(
+    url_ends: &[&str],
+    uuid: Option<&'static str>,
+    refusal: Option<&str>,
+) -> Result<()> {
+    let cluster = found(1)?;
+    let emulator = Emulator::ipmi_sim(cluster.lab())?;
+    let host = &emulator.address;
+    let controllers =
+        Controllers::start_on(emulator.host.clone(), format!("{host}:443").parse()?, 2)?;
+    for number in 0..2 {
+        let mut controller = controllers.get(number);
+        (controller.make, controller.uuid) = (Make::Hgx, uuid);
+    }
+    with_logs(&cluster, || {
+        for (number, end) in (1..).zip(url_ends) {
+            cluster.apply(&format!(
+                "kind: machine\nname: m{number}\nmacs: ['52:54:00:00:07:0{number}']\n"
+            ))?;
+            let set = bmc_set(&format!("m{number}"), &format!("https://{host}{end}"));
+            machines(&cluster, &format!("{set} --accept-certificate"))?.ok()?;
+        }
+        record_an_install(&cluster)?;
+        match refusal {
+            Some(words) => wait_for_refusal(&cluster, words),
+            None => press(&cluster, ""),
+        }
     })
 }
 
@@ -171,12 +226,8 @@ fn ipmitool_keeps_the_console_until_a_user_takes_it_over() -> Result<()> {
         })?;
 
         record_an_install(cluster)?;
-        wait_until("the recording to be refused", TIMEOUT, || {
-            fails_with(&machines(cluster, "console m1 --log")?, "--take-over").map(Some)
-        })?;
-        cluster
-            .cli(&["machines", "console", "m1", "--take-over"])?
-            .ok()?;
+        wait_for_refusal(cluster, "--take-over")?;
+        take_over(cluster)?;
         port.write_all(b"taken over")?;
         wait_for_log(cluster, "taken over").map(drop)
     })
@@ -237,7 +288,7 @@ struct SshServer {
 }
 
 impl SshServer {
-    fn start(cluster: &Cluster, emulator: &Emulator) -> Result<Self> {
+    fn start(cluster: &Cluster, emulator: &Emulator, model: &str, state: &str) -> Result<Self> {
         let log = cluster.lab().dir().join("ssh-bmc.log");
         let child = emulator
             .host
@@ -246,8 +297,9 @@ impl SshServer {
                 "-c",
                 include_str!("ssh_bmc.py"),
                 emulator.address.as_str(),
-                "22",
                 PASSWORD,
+                model,
+                state,
             ])
             .stdout(File::create(&log)?)
             .spawn()?;
@@ -280,7 +332,7 @@ impl Drop for Process {
 #[ignore = "needs the lab"]
 fn ssh_reaches_neither_the_shell_of_the_bmc_nor_a_server_with_another_key() -> Result<()> {
     with_bmc(1, |cluster, emulator| {
-        let server = SshServer::start(cluster, emulator)?;
+        let server = SshServer::start(cluster, emulator, "ilo", "free")?;
         let set = "bmc ssh m1 --vendor hpe --password-file -";
         fails_with(&machines(cluster, set)?, "--accept-host-key")?;
         machines(cluster, &format!("{set} --accept-host-key"))?.ok()?;
@@ -296,12 +348,99 @@ fn ssh_reaches_neither_the_shell_of_the_bmc_nor_a_server_with_another_key() -> R
         wait_for_log(cluster, GAP)?;
 
         drop(server);
-        let replaced = SshServer::start(cluster, emulator)?;
+        let replaced = SshServer::start(cluster, emulator, "ilo", "free")?;
         wait_until("the doctor to name the host key", BOOT, || {
             let findings = cluster.cli(&["doctor"])?.stdout;
             Ok(findings.contains("another SSH host key").then_some(()))
         })?;
         ensure!(!replaced.has_printed("login")?);
+        Ok(())
+    })
+}
+
+cases! {
+    ssh_opens_the_console_of_dell: opens("idrac", "dell");
+    ssh_opens_the_console_of_supermicro: opens("supermicro", "supermicro");
+    ssh_opens_the_console_of_openbmc: opens("openbmc", "openbmc");
+    ssh_takes_over_the_console_of_hpe: takes_over("ilo", "hpe");
+    ssh_takes_over_the_console_of_xcc2: takes_over("xcc2", "lenovo");
+    ssh_takes_over_the_console_of_xcc3: takes_over("xcc3", "lenovo");
+    ssh_takes_over_with_the_commands_of_the_site: takes_over("unknown", "lenovo --start-command attach --kill-command detach");
+}
+
+/// Further flags can follow the vendor.
+fn use_ssh(cluster: &Cluster, vendor: &str) -> Result<()> {
+    let line = format!("bmc ssh m1 --password-file - --accept-host-key --vendor {vendor}");
+    machines(cluster, &line)?.ok().map(drop)
+}
+
+/// The machine answers, and nothing of the BMC's shell is shown.
+fn echoes(cluster: &Cluster, word: &str) -> Result<()> {
+    press(cluster, word)?;
+    let log = wait_for_log(cluster, &word.to_uppercase())?;
+    ensure!(!log.contains("of the BMC"), "{log}");
+    Ok(())
+}
+
+fn opens(model: &str, vendor: &str) -> Result<()> {
+    with_bmc(1, |cluster, emulator| {
+        let _server = SshServer::start(cluster, emulator, model, "free")?;
+        use_ssh(cluster, vendor)?;
+        echoes(cluster, "hello")
+    })
+}
+
+fn takes_over(model: &str, vendor: &str) -> Result<()> {
+    with_bmc(1, |cluster, emulator| {
+        let server = SshServer::start(cluster, emulator, model, "held")?;
+        use_ssh(cluster, vendor)?;
+        record_an_install(cluster)?;
+        wait_for_refusal(cluster, "--take-over")?;
+        ensure!(!server.has_printed("killed")?, "nobody has asked for that");
+        take_over(cluster)?;
+        echoes(cluster, "hello")
+    })
+}
+
+#[test]
+#[ignore = "needs the lab"]
+fn a_new_leader_frees_the_ssh_console_of_the_dead_one() -> Result<()> {
+    with_bmc(3, |cluster, emulator| {
+        let server = SshServer::start(cluster, emulator, "xcc3", "free")?;
+        use_ssh(cluster, "lenovo")?;
+        cluster.transfer(2)?;
+        // Each takes longer than the followers need for a copy.
+        for word in ["one", "two", "three"] {
+            echoes(cluster, word)?;
+        }
+        ensure!(!server.has_printed("killed")?, "the console was free");
+        cluster.node(2).kill()?;
+        wait_until("the kill command", BOOT, || {
+            Ok(server.has_printed("killed")?.then_some(()))
+        })?;
+        echoes(cluster, "after")
+    })
+}
+
+#[test]
+#[ignore = "needs the lab"]
+fn a_command_for_the_bmc_is_one_line_and_needs_the_password() -> Result<()> {
+    with_bmc(1, |cluster, emulator| {
+        let _server = SshServer::start(cluster, emulator, "xcc2", "free")?;
+        use_ssh(cluster, "lenovo")?;
+        for (bmc, words) in [
+            ("{ssh: {start_command: attach}}", "password"),
+            (
+                r#"{password: secret, ssh: {kill_command: "a\rb"}}"#,
+                "one line",
+            ),
+        ] {
+            let patch = format!("bmc: {bmc}");
+            fails_with(
+                &cluster.cli(&["machines", "patch", "m1", "-p", &patch])?,
+                words,
+            )?;
+        }
         Ok(())
     })
 }

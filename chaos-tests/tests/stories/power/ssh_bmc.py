@@ -1,15 +1,29 @@
-"""The SSH server of a BMC with HPE's prompt. Its machine echoes in capitals.
+"""The SSH server of a BMC. Its machine echoes in capitals.
 
-Usage: ssh_bmc.py ADDRESS PORT PASSWORD. Each run has a new host key. It prints `ready`, and `login` for each password.
+Usage: ssh_bmc.py ADDRESS PASSWORD MODEL free|held. With `held`, another session has the console at first. A session that
+breaks keeps the console. Each run has a new host key. It prints `ready`, `login` for each password, and `killed` for each
+kill command.
 """
 
 import asyncio
+import contextlib
 import sys
 
 import asyncssh
 
-ADDRESS, PORT, PASSWORD = sys.argv[1:]
-PROMPT = "\r\n</>hpiLO-> "
+ADDRESS, PASSWORD, MODEL, STATE = sys.argv[1:]
+PORT, PROMPT, START, KILL = {
+    "idrac": (22, "racadm>>", ["console com2"], None),
+    "ilo": (22, "</>hpiLO-> ", ["vsp"], "stop /system1/oemhp_vsp1"),
+    "xcc2": (22, "system> ", ["console 1"], "console kill 1"),
+    "xcc3": (22, "system> ", ["console start"], "console kill"),
+    "supermicro": (22, "-> ", ["cd system1/sol1", "start"], None),
+    "openbmc": (2200, "", [], None),
+    "unknown": (22, "system> ", ["attach"], "detach"),
+}[MODEL]
+held = asyncio.Event()
+if STATE == "held":
+    held.set()
 
 
 class Server(asyncssh.SSHServer):
@@ -21,25 +35,41 @@ class Server(asyncssh.SSHServer):
         return password == PASSWORD
 
 
-async def shell(process: asyncssh.SSHServerProcess[str]) -> None:
-    process.stdout.write("banner of the BMC" + PROMPT)
-    if await process.stdin.readuntil("\r") == "vsp\r":
-        typed = ""
+async def console(process: asyncssh.SSHServerProcess[str]) -> None:
+    held.set()
+    typed = ""
+    while key := await process.stdin.read(1):
+        typed += key
+        process.stdout.write(key.upper() if key.isprintable() else "")
         # Ctrl-D stands for a power action that ends the console.
-        while not typed.endswith(("\x1b(", "\x04")) and (key := await process.stdin.read(1)):
-            typed += key
-            process.stdout.write(key.upper() if key.isprintable() else "")
-    process.stdout.write(PROMPT)
-    await process.stdin.read()
+        if typed.endswith(("\x1b(", "\x04")):
+            held.clear()
+            return
+
+
+async def shell(process: asyncssh.SSHServerProcess[str]) -> None:
+    process.stdout.write(f"banner of the BMC\r\n{PROMPT}")
+    commands = []
+    with contextlib.suppress(asyncio.IncompleteReadError, asyncssh.Error, BrokenPipeError):
+        while line := await process.stdin.readuntil("\r"):
+            commands.append(line.strip())
+            if commands[-1] == KILL:
+                print("killed", flush=True)
+                held.clear()
+            elif commands[-len(START) :] == START and not held.is_set():
+                await console(process)
+            else:
+                process.stdout.write("\r\nanswer of the BMC")
+            process.stdout.write(f"\r\n{PROMPT}")
 
 
 async def main() -> None:
     server = await asyncssh.listen(
         ADDRESS,
-        int(PORT),
+        PORT,
         server_factory=Server,
         server_host_keys=[asyncssh.generate_private_key("ssh-ed25519")],
-        process_factory=shell,
+        process_factory=shell if PROMPT else console,
         line_editor=False,
     )
     print("ready", flush=True)

@@ -24,6 +24,12 @@ pub struct SshOptions {
     /// Connect to this port [default: the vendor's].
     #[arg(long, value_name = "PORT")]
     port: Option<u16>,
+    /// Open the console with this command of the BMC's shell; `''` for the vendor's.
+    #[arg(long, value_name = "COMMAND", conflicts_with = "off")]
+    start_command: Option<String>,
+    /// Free the console from another session with this command; `''` for the vendor's.
+    #[arg(long, value_name = "COMMAND", conflicts_with = "off")]
+    kill_command: Option<String>,
     /// Read the password of the BMC's user from this file; `-` for standard input.
     #[arg(long, value_name = "FILE")]
     password_file: PathBuf,
@@ -43,7 +49,15 @@ pub async fn run(context: &Context, options: SshOptions) -> Result<(), Error> {
         (Value::Null, "IPMI".to_owned())
     } else {
         let key = accepted_key(context, &options).await?;
-        let ssh = json!({"vendor": options.vendor, "port": options.port, "host_key": key});
+        let mut ssh = json!({"vendor": options.vendor, "port": options.port, "host_key": key});
+        for (field, command) in [
+            ("start_command", &options.start_command),
+            ("kill_command", &options.kill_command),
+        ] {
+            if let Some(command) = command {
+                ssh[field] = json!((!command.is_empty()).then_some(command));
+            }
+        }
         (ssh, format!("SSH, with the host key {}", fingerprint(&key)))
     };
     let machine = options.machine.as_str();

@@ -7,7 +7,7 @@ use metrics::{counter, describe_counter, describe_gauge, gauge};
 use muster_bmc::order::Controller as _;
 use muster_bmc::{Session, Sol, Target};
 use muster_raft::Cluster;
-use muster_storage::model::{Bmc, BmcCause, BmcProblem};
+use muster_storage::model::{Bmc, BmcCause, BmcIdentity, BmcProblem};
 use muster_types::values::Time;
 use parking_lot::Mutex;
 use tokio::sync::{Notify, mpsc};
@@ -98,7 +98,7 @@ impl Connection {
     }
 
     async fn attempt(&self, evict: bool) -> Result<(), BmcProblem> {
-        let target = self.checked_target().await?;
+        let (target, identity) = self.checked_target().await?;
         if self.stop.is_cancelled() {
             return Ok(());
         }
@@ -110,16 +110,14 @@ impl Connection {
                 .print(output)
         };
         let ended = if let Some(ssh) = &self.bmc.ssh {
-            let mut first_output = Vec::new();
-            let keep = |output: &[u8]| first_output.extend_from_slice(output);
-            let mut console = SshConsole::open(&target, ssh, keep).await?;
+            let (mut console, first_output) = SshConsole::open(&target, ssh, evict).await?;
             let mut keys = self.begin();
             print(&first_output);
             self.stop
                 .run_until_cancelled(console.relay(&mut keys, print))
                 .await
         } else {
-            let mut console = Sol::open(target, evict).await?;
+            let mut console = Sol::open(target, &identity, self.is_host_shared(), evict).await?;
             let mut keys = self.begin();
             let ended = self
                 .stop
@@ -133,7 +131,7 @@ impl Connection {
     }
 
     /// Checks, as a power action does, that the BMC at this address belongs to this machine.
-    async fn checked_target(&self) -> Result<Target, BmcProblem> {
+    async fn checked_target(&self) -> Result<(Target, BmcIdentity), BmcProblem> {
         let found = self.cluster.read(|state| {
             let machine = state.machine_with_uuid(self.id.machine);
             let machine = machine.filter(|machine| machine.bmc.as_deref() == Some(&self.bmc))?;
@@ -158,8 +156,22 @@ impl Connection {
         let mut session = Session::new(target.clone());
         let status = session.status().await;
         session.close().await;
-        power.check_identity(&status?.identity)?;
-        Ok(target)
+        let identity = status?.identity;
+        power.check_identity(&identity)?;
+        Ok((target, identity))
+    }
+
+    /// Whether the BMC of another machine has the same host, as behind a proxy or in a chassis.
+    fn is_host_shared(&self) -> bool {
+        let host_of = |bmc: &Bmc| bmc.place().ok().map(|place| place.host);
+        let host = host_of(&self.bmc);
+        self.cluster.read(|state| {
+            state
+                .powers()
+                .filter(|power| power.machine != self.id.machine)
+                .filter_map(|power| state.machine_with_uuid(power.machine)?.bmc.as_deref())
+                .any(|bmc| host_of(bmc) == host)
+        })
     }
 
     /// Marks the gap before this connection, and returns its keys.

@@ -17,13 +17,13 @@ use tokio::sync::Semaphore;
 use tokio::sync::mpsc::Receiver;
 use tokio::time::{sleep, timeout};
 
-use super::vendors::{ShellGuard, Vendor};
+use super::vendors::{Commands, ShellGuard, Vendor};
 use crate::readings::failed;
 
 /// How long the login, and each command, may take.
 const ANSWER_WAIT: Duration = Duration::from_secs(30);
 
-/// If the prompt has not come back this long after the last command, the console is open.
+/// If the prompt has not come back this long after a start command, the console is open.
 const SETTLE: Duration = Duration::from_secs(3);
 
 /// With these, a BMC can send 200 kB/s. A serial port has a twentieth of that.
@@ -63,32 +63,88 @@ pub struct SshConsole {
 }
 
 impl SshConsole {
-    /// Logs in and starts the console. What the shell prints before the last command is not passed on.
+    /// Logs in, starts the console, and also returns its first output. With `evict`, a session that has the console
+    /// loses it.
     pub async fn open(
         target: &Target,
         ssh: &BmcSsh,
-        mut print: impl FnMut(&[u8]),
-    ) -> Result<Self, BmcProblem> {
+        evict: bool,
+    ) -> Result<(Self, Vec<u8>), BmcProblem> {
         let vendor = Vendor::named(&ssh.vendor).map_err(failed)?;
+        let commands = vendor.commands_for(ssh).map_err(failed)?;
         let port = ssh.port.unwrap_or(vendor.port);
         let mut console = Self::spawn(target, port, &ssh.host_key, vendor).map_err(cannot_run)?;
         if !matches!(timeout(ANSWER_WAIT, console.read(1)).await, Ok(Ok(_))) {
             return Err(console.login_problem(target, port, &ssh.host_key).await);
         }
-        console.guard.sees_prompt(b"\n");
-        for command in &vendor.commands {
-            timeout(ANSWER_WAIT, console.until_prompt(&mut |_: &[u8]| {}))
-                .await
-                .map_err(|_| failed("the BMC shows no known prompt; check `bmc.ssh.vendor`"))??;
-            console.write(format!("{command}\r").as_bytes()).await?;
+        let first_output = match vendor.has_shell() {
+            true => console.leave_shell(&commands, evict).await?,
+            false => console.settle().await?.unwrap_or_default(),
+        };
+        Ok((console, first_output))
+    }
+
+    /// Goes from the shell to the console. A kill command is sent only after the BMC has refused that.
+    async fn leave_shell(
+        &mut self,
+        commands: &Commands,
+        evict: bool,
+    ) -> Result<Vec<u8>, BmcProblem> {
+        self.guard.sees_prompt(b"\n");
+        self.skip_to_prompt().await?;
+        self.run_all(&commands.prepare).await?;
+        let mut first_output = self.start(&commands.start).await?;
+        if first_output.is_none() && evict {
+            self.run_all(&commands.kill).await?;
+            first_output = self.start(&commands.start).await?;
         }
-        if let Ok(ended) = timeout(SETTLE, console.until_prompt(&mut print)).await {
-            ended?;
-            return Err(failed(
-                "the BMC refuses the console; check that it is enabled and not in use",
-            ));
+        let advice = match commands.kill.is_empty() {
+            true => "close that, or set `bmc.ssh.kill_command`",
+            false => "use `--take-over`",
+        };
+        first_output.ok_or_else(|| failed(format!(
+            "the BMC refuses the console; check that it is enabled; if another session has it, {advice}"
+        )))
+    }
+
+    /// Tries commands until one opens the console, and returns its output.
+    async fn start(&mut self, commands: &[String]) -> Result<Option<Vec<u8>>, BmcProblem> {
+        for command in commands {
+            self.enter(command).await?;
+            if let Some(output) = self.settle().await? {
+                return Ok(Some(output));
+            }
         }
-        Ok(console)
+        Ok(None)
+    }
+
+    /// The output during [`SETTLE`]. None if the prompt comes back.
+    async fn settle(&mut self) -> Result<Option<Vec<u8>>, BmcProblem> {
+        let mut output = Vec::new();
+        let mut keep = |part: &[u8]| output.extend_from_slice(part);
+        match timeout(SETTLE, self.until_prompt(&mut keep)).await {
+            Ok(ended) => ended.map(|()| None),
+            Err(_) => Ok(Some(output)),
+        }
+    }
+
+    async fn run_all(&mut self, commands: &[String]) -> Result<(), BmcProblem> {
+        for command in commands {
+            self.enter(command).await?;
+            self.skip_to_prompt().await?;
+        }
+        Ok(())
+    }
+
+    async fn enter(&mut self, command: &str) -> Result<(), BmcProblem> {
+        self.write(format!("{command}\r").as_bytes()).await
+    }
+
+    /// What the shell prints is not for the users of the console.
+    async fn skip_to_prompt(&mut self) -> Result<(), BmcProblem> {
+        timeout(ANSWER_WAIT, self.until_prompt(&mut |_: &[u8]| {}))
+            .await
+            .map_err(|_| failed("the BMC shows no known prompt; check `bmc.ssh.vendor`"))?
     }
 
     /// Passes on keys and output, until the connection fails or the keys end.

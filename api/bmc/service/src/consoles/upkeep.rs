@@ -16,8 +16,11 @@ const TICK: Duration = Duration::from_secs(1);
 /// How long a connection outlasts its last reader, or its install. An installer prints its error after it has reported.
 const LINGER: Duration = Duration::from_secs(20);
 
-/// After this time, BMCs have dropped the sessions of a dead leader by themselves.
-const SESSION_EXPIRY: Duration = Duration::from_secs(120);
+/// For so long, a new leader opens the consoles that the former one held. Shorter than [`LINGER`].
+const HANDOVER: Duration = Duration::from_secs(10);
+
+/// After so long without a quorum, the session on a console that the cluster held may be a person's.
+const OUTAGE_MAX: Duration = Duration::from_secs(30);
 
 /// The most installs that are recorded at once. The other connections are left for people.
 const INSTALLS_MAX: usize = 200;
@@ -29,9 +32,12 @@ impl Consoles {
     }
 
     async fn supervise(&self) {
-        let mut led_since = Instant::now();
+        let (mut led_since, mut had_quorum_at) = (Instant::now(), Instant::now());
         loop {
             sleep(TICK).await;
+            if self.cluster.has_quorum() {
+                had_quorum_at = Instant::now();
+            }
             self.close_unneeded();
             if self.is_in_charge() {
                 for id in self.cluster.read(recorded_installs) {
@@ -41,16 +47,27 @@ impl Consoles {
             } else {
                 led_since = Instant::now();
             }
+            let may_evict = led_since.elapsed() < HANDOVER && had_quorum_at.elapsed() < OUTAGE_MAX;
             let ids = Vec::from_iter(self.recordings.lock().all.keys().copied());
             for id in ids {
                 self.note_failure(id);
                 let is_open = self.connections.lock().contains_key(&id);
                 if self.cluster.read(|state| id.is_past(state)) {
                     self.recordings.lock().all.remove(&id);
-                } else if !is_open && led_since.elapsed() > SESSION_EXPIRY {
-                    self.recordings.lock().release(id);
+                } else if !is_open {
+                    self.inherit(id, may_evict);
                 }
             }
+        }
+    }
+
+    /// Frees a console from the session of a former leader, also if nobody watches: BMCs keep SSH sessions for long.
+    fn inherit(&self, id: ConsoleId, may_evict: bool) {
+        let is_held = self.recordings.lock().is_held(id);
+        if !may_evict {
+            self.recordings.lock().release(id);
+        } else if is_held && self.is_in_charge() {
+            let _ = self.connect(id);
         }
     }
 

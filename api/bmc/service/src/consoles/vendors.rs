@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
+use muster_storage::model::BmcSsh;
 use serde::Deserialize;
 
 static VENDORS: LazyLock<BTreeMap<String, Vendor>> =
@@ -17,10 +18,18 @@ const TAIL_MAX: usize = 32;
 pub struct Vendor {
     /// The usual SSH port.
     pub port: u16,
-    /// What opens the console.
-    pub commands: Vec<String>,
+    commands: Commands,
     prompts: Vec<String>,
     escapes: Vec<String>,
+}
+
+/// What is typed into the shell of a BMC. `vendors.yaml` explains the fields.
+#[derive(Clone, Default, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct Commands {
+    pub prepare: Vec<String>,
+    pub start: Vec<String>,
+    pub kill: Vec<String>,
 }
 
 impl Vendor {
@@ -30,6 +39,30 @@ impl Vendor {
             let known = Vec::from_iter(VENDORS.keys().map(String::as_str)).join(", ");
             format!("`{name}` is not a known vendor; use one of {known}")
         })
+    }
+
+    pub(super) fn has_shell(&self) -> bool {
+        !self.prompts.is_empty()
+    }
+
+    /// The vendor's commands, except where the site has set its own.
+    pub(super) fn commands_for(&self, ssh: &BmcSsh) -> Result<Commands, String> {
+        // Without a known prompt, nothing would keep users out of the shell.
+        if !self.has_shell() && (ssh.start_command.is_some() || ssh.kill_command.is_some()) {
+            return Err(format!(
+                "the console of `{}` has no shell; remove `start_command` and `kill_command` from `bmc.ssh`",
+                ssh.vendor
+            ));
+        }
+        let mut commands = self.commands.clone();
+        if let Some(start) = &ssh.start_command {
+            commands.prepare.clear();
+            commands.start = vec![start.clone()];
+        }
+        if let Some(kill) = &ssh.kill_command {
+            commands.kill = vec![kill.clone()];
+        }
+        Ok(commands)
     }
 }
 
