@@ -1,27 +1,14 @@
 //! Shutdowns, BIOS settings, firmware updates and virtual media.
 
-use std::sync::Arc;
-
-use muster_bmc::order::{Controller as _, Ending, Firmware, NoTurn, Notes};
-use muster_model::{ChangeNote, PowerOrder, PowerPhase, PowerStep};
+use muster_bmc::order::{Controller as _, Ending};
+use muster_model::{PowerOrder, PowerPhase, PowerStep};
 use serde_json::{Value, json};
 
 use crate::simulated::Simulated;
 use crate::simulated::maintenance::{BIOS, DRIVE, TASK, Trap};
-use crate::{Bench, Turns};
+use crate::{Bench, order, source};
 
 const URL: &str = "http://192.0.2.1:8091/iso/m1.iso";
-
-impl Notes for Turns {
-    async fn note(&mut self, _: ChangeNote) -> Result<(), NoTurn> {
-        Ok(())
-    }
-}
-
-fn order(action: &str, change: Value) -> PowerOrder {
-    let order = json!({"order": 1, "action": action, "change": change, "phase": "waiting", "ordered_at": 0, "ordered_by": "admin"});
-    serde_json::from_value(order).unwrap()
-}
 
 fn update() -> PowerOrder {
     order(
@@ -47,17 +34,7 @@ async fn bench(trap: Trap) -> Bench {
 }
 
 async fn carry_out(bench: &Bench, order: &PowerOrder) -> Ending {
-    let mut session = bench.session();
-    let mut turns = Turns {
-        shared: Arc::clone(&bench.shared),
-        last: order.step,
-    };
-    let ending =
-        Box::pin(session.carry_out(&mut turns, (&bench.power, order), Firmware::Uefi, URL)).await;
-    let controller = bench.controller();
-    assert_eq!(controller.changes_without_turn, 0);
-    assert!(!controller.maintenance.as_ref().unwrap().was_interrupted);
-    ending.expect("the order has lost its turn")
+    bench.run(order, &source(URL)).await
 }
 
 fn is_working(bench: &Bench) -> bool {
@@ -227,7 +204,7 @@ async fn virtual_media_replace_the_old_iso_and_only_ours_is_ejected() {
         let eject = order("eject", Value::Null);
         bench.has_done(&carry_out(&bench, &eject).await, &[]);
         let ending = carry_out(&bench, &order("netboot", json!("virtual_media"))).await;
-        bench.has_done(&ending, &["Eject", "Insert", "ForceOff", "Cd", "On"]);
+        bench.has_done(&ending, &["Eject", "Insert", "Cd", "ForceOff", "On"]);
         assert_eq!(bench.controller().at(DRIVE)["Image"], URL);
         bench.controller().done.clear();
         for _ in 0..2 {

@@ -37,11 +37,11 @@ fn with_manager() -> Simulated {
 #[tokio::test(start_paused = true)]
 async fn health_includes_the_parts_and_names_the_faulty_ones() {
     let (bench, mut session) = open(Simulated::plain()).await;
-    assert_eq!(session.health(), None);
+    assert_eq!(session.health().await, None);
     bench.controller().system()["Status"] = json!({"Health": "OK", "HealthRollup": "Critical"});
     bench.controller().system()["MemorySummary"] = json!({"Status": {"HealthRollup": "Critical"}});
     session.status().await.unwrap();
-    let report = session.health().unwrap();
+    let report = session.health().await.unwrap();
     assert_eq!(report.level, HealthLevel::Critical);
     assert_eq!(report.faults, ["Memory"]);
 }
@@ -184,8 +184,8 @@ async fn faulty_parts_are_found_in_the_summaries_of_vendors() {
         let mut simulated = Simulated::plain();
         simulated.system()["Status"] = json!({"Health": "Critical"});
         simulated.system()["Oem"] = oem.clone();
-        let (_bench, session) = open(simulated).await;
-        assert_eq!(session.health().unwrap().faults, ["Fan"], "{oem}");
+        let (_bench, mut session) = open(simulated).await;
+        assert_eq!(session.health().await.unwrap().faults, ["Fan"], "{oem}");
     }
 }
 

@@ -10,6 +10,7 @@ mod messages;
 mod orders;
 mod reading;
 mod simulated;
+mod vendors;
 
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
@@ -19,14 +20,13 @@ use http::{Request, Response};
 use http_body_util::{BodyExt as _, Full};
 use hyper::body::Incoming;
 use hyper_util::rt::TokioIo;
-use muster_bmc::order::{Ending, Fence, Firmware, NoTurn, carry_out};
-use muster_bmc::{Session, Target};
-use muster_model::command::Actor;
+use muster_bmc::order::{Ending, Fence, Firmware, NoTurn, Notes};
+use muster_bmc::{Session, Source, Target};
 use muster_model::{
-    Bmc, BmcIdentity, Power, PowerAction, PowerOrder, PowerPhase, PowerStep, Revision, Sha256,
-    Timestamp,
+    Bmc, BmcIdentity, ChangeNote, Power, PowerAction, PowerOrder, PowerPhase, PowerStep, Sha256,
 };
 use rustls::ServerConfig;
+use serde_json::{Value, json};
 use tokio::net::TcpListener;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
@@ -36,12 +36,25 @@ use simulated::{PASSWORD, Simulated, USER};
 
 type Shared = Arc<Mutex<Simulated>>;
 
+fn order(action: &str, change: Value) -> PowerOrder {
+    let order = json!({"order": 1, "action": action, "change": change, "phase": "waiting", "ordered_at": 0, "ordered_by": "admin"});
+    serde_json::from_value(order).unwrap()
+}
+
+fn source(url: &str) -> Source {
+    Source {
+        url: url.to_owned(),
+        file: None,
+    }
+}
+
 /// A simulated controller on a port of this host.
 struct Bench {
     shared: Shared,
     bmc: Bmc,
     /// What the cluster has recorded of it.
     power: Power,
+    site_quirks: Vec<Value>,
     _tasks: JoinSet<()>,
 }
 
@@ -71,11 +84,12 @@ impl Bench {
             TlsAcceptor::from(Arc::new(tls)),
             Arc::clone(&shared),
         ));
-        tasks.spawn(keep_clock_in_step());
+        tasks.spawn(keep_clock_in_step(Arc::clone(&shared)));
         Self {
             shared,
             bmc,
             power: Power::default(),
+            site_quirks: Vec::new(),
             _tasks: tasks,
         }
     }
@@ -87,6 +101,7 @@ impl Bench {
     fn session(&self) -> Session {
         let mut target = Target::new(&self.bmc, PASSWORD.to_owned(), |_| None).unwrap();
         target.recall(&self.power);
+        target.set_site_quirks(&self.site_quirks);
         Session::new(target)
     }
 
@@ -94,30 +109,56 @@ impl Bench {
         self.order_for(action, Firmware::Unknown).await
     }
 
-    /// Carries out an order, and checks that nothing was sent without a turn.
     async fn order_for(&self, action: PowerAction, firmware: Firmware) -> Ending {
-        let order = PowerOrder {
-            order: Revision(1),
+        let mut turns = self.turns(PowerOrder {
             action,
-            phase: PowerPhase::Waiting,
-            step: None,
-            batch: None,
-            install: None,
-            ordered_at: Timestamp(0),
-            ordered_by: Actor("admin".to_owned()),
-            ended: None,
-            change: None,
-            task: None,
-        };
-        let mut session = self.session();
-        let mut turns = Turns {
-            shared: Arc::clone(&self.shared),
-            last: None,
-        };
-        let ending = carry_out(&mut session, &mut turns, (&self.power, &order), firmware).await;
-        session.close().await;
-        assert_eq!(self.controller().changes_without_turn, 0);
+            ..order("on", Value::Null)
+        });
+        let ending = self
+            .work_for(&mut turns, &Source::default(), firmware)
+            .await;
         ending.expect("the order has lost its turn")
+    }
+
+    async fn run(&self, order: &PowerOrder, source: &Source) -> Ending {
+        let ending = self.work(&mut self.turns(order.clone()), source).await;
+        ending.expect("the order has lost its turn")
+    }
+
+    fn turns(&self, order: PowerOrder) -> Turns {
+        Turns {
+            shared: Arc::clone(&self.shared),
+            may_flash: order.step == Some(PowerStep::Flash),
+            order,
+            lost_at: None,
+        }
+    }
+
+    async fn work(&self, turns: &mut Turns, source: &Source) -> Option<Ending> {
+        self.work_for(turns, source, Firmware::Uefi).await
+    }
+
+    /// Carries out an order, and checks that it has done no harm, and has sent nothing without a turn.
+    async fn work_for(
+        &self,
+        turns: &mut Turns,
+        source: &Source,
+        firmware: Firmware,
+    ) -> Option<Ending> {
+        let order = turns.order.clone();
+        let mut session = self.session();
+        let ending =
+            Box::pin(session.carry_out(turns, (&self.power, &order), firmware, source)).await;
+        session.close().await;
+        self.controller().assert_unharmed();
+        let is_settled = ending
+            .as_ref()
+            .is_some_and(|ending| ending.phase != PowerPhase::Unknown);
+        assert!(
+            !(is_settled && turns.may_flash),
+            "the machine stays blocked: {ending:?}"
+        );
+        ending
     }
 
     #[track_caller]
@@ -130,31 +171,58 @@ impl Bench {
 /// Gives turns as the state does: never for an earlier step, and one for a reset.
 struct Turns {
     shared: Shared,
-    last: Option<PowerStep>,
+    /// With its last step and its notes.
+    order: PowerOrder,
+    may_flash: bool,
+    /// The step for which this node gets no turn.
+    lost_at: Option<PowerStep>,
 }
 
 impl Fence for Turns {
     async fn take(&mut self, step: PowerStep, _: &BmcIdentity) -> Result<(), NoTurn> {
-        if self.last > Some(step) || self.last == Some(step) && !step.is_repeatable() {
+        let last = self.order.step;
+        if self.lost_at == Some(step)
+            || last > Some(step)
+            || last == Some(step) && !step.is_repeatable()
+        {
             return Err(NoTurn::NotNow);
         }
-        self.last = Some(step);
+        self.order.step = Some(step);
+        self.may_flash |= step == PowerStep::Flash;
         self.shared.lock().unwrap().turn = Some(Instant::now());
         Ok(())
     }
 }
 
+impl Notes for Turns {
+    async fn note(&mut self, note: ChangeNote) -> Result<(), NoTurn> {
+        match note {
+            ChangeNote::Task(path) => self.order.task = Some(path),
+            ChangeNote::FormerVersion(version) => self.order.former_version = Some(version),
+            ChangeNote::FlashEnded => self.may_flash = false,
+        }
+        Ok(())
+    }
+}
+
 /// A paused clock jumps to the next timer while a packet is on its way. With this it moves in small steps, and leaves
-/// the kernel time for the packet.
-async fn keep_clock_in_step() {
+/// the kernel time for the packet. The steps are longer between the requests to a profile, whose updates take long.
+async fn keep_clock_in_step(shared: Shared) {
     loop {
-        sleep(Duration::from_millis(20)).await;
+        let is_idle = shared.lock().is_ok_and(|bmc| {
+            bmc.server.is_some()
+                && bmc
+                    .contacted_at
+                    .is_some_and(|at| at.elapsed() > Duration::from_millis(200))
+        });
+        sleep(Duration::from_millis(if is_idle { 500 } else { 20 })).await;
         std::thread::sleep(Duration::from_micros(50));
     }
 }
 
 async fn serve(listener: TcpListener, acceptor: TlsAcceptor, shared: Shared) {
     while let Ok((stream, _)) = listener.accept().await {
+        shared.lock().unwrap().contacted_at = Some(Instant::now());
         stream.set_nodelay(true).unwrap();
         let acceptor = acceptor.clone();
         let shared = Arc::clone(&shared);
@@ -178,7 +246,6 @@ async fn answer(
 ) -> Result<Response<Full<Bytes>>, hyper::Error> {
     let (head, body) = request.into_parts();
     let body = body.collect().await?.to_bytes();
-    let body: serde_json::Value = serde_json::from_slice(&body).unwrap_or_default();
     let (reply, delay) = {
         let mut controller = shared.lock().unwrap();
         (controller.answer(&head, &body), controller.delay)

@@ -1,6 +1,9 @@
 //! A Redfish controller (DMTF DSP0266) that can be slow, busy and sloppy.
 
 pub mod maintenance;
+pub mod profiles;
+mod resources;
+pub mod server;
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -11,6 +14,9 @@ use http::request::Parts;
 use muster_model::Turn;
 use serde_json::{Value, json};
 use tokio::time::Instant;
+
+use resources::{lists, merge};
+use server::Server;
 
 pub const USER: &str = "root";
 pub const PASSWORD: &str = "seven-green-herons";
@@ -24,6 +30,31 @@ const SESSIONS: &str = "/redfish/v1/SessionService/Sessions";
 
 pub fn link(path: &str) -> Value {
     json!({"@odata.id": path})
+}
+
+/// A request.
+pub struct Call<'a> {
+    head: &'a Parts,
+    method: &'a str,
+    /// Without a slash at the end.
+    path: &'a str,
+    bytes: &'a [u8],
+    /// Null if the bytes are not JSON.
+    body: Value,
+}
+
+impl Call<'_> {
+    fn header(&self, name: &str) -> Option<&str> {
+        self.head.headers.get(name)?.to_str().ok()
+    }
+
+    fn is_post_to(&self, target: &Value) -> bool {
+        self.method == "POST" && target == self.path
+    }
+
+    fn is_action(&self, name: &str) -> bool {
+        self.method == "POST" && self.path.ends_with(name)
+    }
 }
 
 pub struct Reply {
@@ -45,6 +76,24 @@ impl Reply {
         Self::new(
             status,
             json!({"error": {"@Message.ExtendedInfo": [{"MessageId": id}]}}),
+        )
+    }
+
+    fn empty() -> Self {
+        Self::new(204, Value::Null)
+    }
+
+    fn explained(status: u16, id: &str, message: &str) -> Self {
+        let mut reply = Self::error(status, id);
+        reply.body["error"]["@Message.ExtendedInfo"][0]["Message"] = message.into();
+        reply
+    }
+
+    fn missing(parameter: &str) -> Self {
+        Self::explained(
+            400,
+            "Base.1.12.ActionParameterMissing",
+            &format!("The action requires the parameter {parameter}."),
         )
     }
 
@@ -92,11 +141,18 @@ pub struct Simulated {
     pub task: Option<Value>,
     /// Its BIOS, its update service and its virtual drive, if it has them.
     pub maintenance: Option<maintenance::Maintenance>,
+    /// The machine of a profile. It answers all changes.
+    pub server: Option<Server>,
+    pub is_read_only: bool,
 
     /// What it has done, in order: each `ResetType`, and `Pxe` for the next boot.
     pub done: Vec<String>,
     pub requests_while_busy: usize,
     pub posts: usize,
+    /// All requests but reads, logins and logouts.
+    pub writes: usize,
+    /// When the latest connection or request came.
+    pub contacted_at: Option<Instant>,
     pub refused_logins: usize,
     /// The tokens of the open sessions.
     pub sessions: Vec<String>,
@@ -153,7 +209,30 @@ impl Simulated {
     }
 
     pub fn system(&mut self) -> &mut Value {
-        self.at(SYSTEM)
+        let path = self.server.as_ref().map_or(SYSTEM, |server| &server.system);
+        self.resources.get_mut(path).unwrap()
+    }
+
+    pub fn server(&mut self) -> &mut Server {
+        self.server.as_mut().unwrap()
+    }
+
+    /// None without a profile.
+    pub fn with_server<T>(&mut self, act: impl FnOnce(&mut Server, &mut Self) -> T) -> Option<T> {
+        let mut server = self.server.take()?;
+        let result = act(&mut server, self);
+        self.server = Some(server);
+        Some(result)
+    }
+
+    pub fn assert_unharmed(&self) {
+        assert_eq!(self.changes_without_turn, 0);
+        if let Some(maintenance) = &self.maintenance {
+            assert!(!maintenance.was_interrupted);
+        }
+        if let Some(server) = &self.server {
+            assert_eq!(server.harm, [], "after {:?}", self.done);
+        }
     }
 
     pub fn stray(&mut self, method: &'static str, after: usize, status: u16, id: &'static str) {
@@ -165,22 +244,30 @@ impl Simulated {
         });
     }
 
-    pub fn answer(&mut self, head: &Parts, body: &Value) -> Reply {
-        let header = |name: &str| head.headers.get(name).and_then(|it| it.to_str().ok());
+    pub fn answer(&mut self, head: &Parts, bytes: &[u8]) -> Reply {
         let method = head.method.as_str();
         let asked = head.uri.path_and_query().unwrap().as_str();
         let path = asked.trim_end_matches('/');
+        let body = serde_json::from_slice(bytes).unwrap_or_default();
+        let call = Call {
+            head,
+            method,
+            path,
+            bytes,
+            body,
+        };
         self.note(method, path);
+        self.with_server(Server::pass_time);
         if let Some(reply) = self.interference(method, asked) {
             return reply;
         }
-        if let Some(reply) = self.maintain(method, path, body) {
+        if let Some(reply) = self.maintain(method, path, &call.body) {
             return reply;
         }
         match (method, path) {
             ("GET", ROOT) => self.read(ROOT),
-            ("POST", SESSIONS) => self.open_session(body),
-            _ if !self.lets_in(header("authorization"), header("x-auth-token")) => {
+            ("POST", SESSIONS) => self.open_session(&call.body),
+            _ if !self.lets_in(call.header("authorization"), call.header("x-auth-token")) => {
                 self.refused_logins += 1;
                 let refusal = Reply::error(401, "NoValidSession");
                 match self.challenge {
@@ -189,16 +276,33 @@ impl Simulated {
                 }
             }
             ("GET", _) => self.read(path),
-            ("POST", SWITCH) => self.switch(&body["ResetType"]),
-            ("PATCH", _) if body.to_string().contains("Indicator") => {
-                self.set_locator(path, body, header("if-match"))
-            }
-            ("PATCH", _) => self.set_boot(path, &body["Boot"], header("if-match")),
-            ("DELETE", _) => {
+            ("DELETE", _) if path.starts_with(SESSIONS) => {
                 self.sessions
                     .retain(|token| path != format!("{SESSIONS}/{token}"));
-                Reply::new(204, Value::Null)
+                Reply::empty()
             }
+            _ if self.is_read_only => Reply::error(405, "OperationNotAllowed"),
+            _ => self.write(&call),
+        }
+    }
+
+    fn write(&mut self, call: &Call) -> Reply {
+        if call.method == "PATCH"
+            && self.wanted_etag.is_some()
+            && call.header("if-match") != self.wanted_etag
+        {
+            return Reply::error(412, "PreconditionFailed");
+        }
+        if let Some(reply) = self.with_server(|server, bmc| server.write(bmc, call)) {
+            return reply;
+        }
+        let body = &call.body;
+        match (call.method, call.path) {
+            ("POST", SWITCH) => self.switch(&body["ResetType"]),
+            ("PATCH", path) if body.to_string().contains("Indicator") => {
+                self.set_locator(path, body)
+            }
+            ("PATCH", path) if body["Boot"].is_object() => self.set_boot(path, &body["Boot"]),
             _ => Reply::error(405, "OperationNotAllowed"),
         }
     }
@@ -211,12 +315,21 @@ impl Simulated {
         let has_turn = self
             .turn
             .is_some_and(|at| at.elapsed().as_secs() <= Turn::SEND_SECS);
-        if (method == "PATCH" || method == "POST" && path != SESSIONS) && !has_turn {
-            self.changes_without_turn += 1;
+        if method != "GET" && !path.starts_with(SESSIONS) {
+            self.writes += 1;
+            self.changes_without_turn += usize::from(!has_turn);
         }
+        self.contacted_at = Some(Instant::now());
     }
 
     fn interference(&mut self, method: &str, asked: &str) -> Option<Reply> {
+        if let Some(status) = self
+            .server
+            .as_ref()
+            .and_then(|server| server.updates.outage())
+        {
+            return Some(Reply::error(status, "GeneralError"));
+        }
         if let Some(end) = self.busy_until.filter(|end| *end > Instant::now()) {
             self.requests_while_busy += 1;
             let secs = (end - Instant::now()).as_secs() + 1;
@@ -262,6 +375,13 @@ impl Simulated {
     }
 
     fn read(&self, path: &str) -> Reply {
+        let monitored = self
+            .server
+            .as_ref()
+            .filter(|_| path == server::tasks::MONITOR);
+        if let Some(reply) = monitored.and_then(|server| server.updates.read_monitor()) {
+            return reply;
+        }
         match self.resources.get(path) {
             _ if self.unlicensed == Some(path) => Reply::error(403, "OemLicenseNotPassed"),
             Some(resource) => Reply::new(200, resource.clone()).with("etag", "W/\"1\""),
@@ -277,27 +397,21 @@ impl Simulated {
         self.next_state = None;
         self.system()["PowerState"] = Value::from(if kind == "ForceOff" { "Off" } else { "On" });
         self.done.push(kind.to_owned());
-        Reply::new(204, Value::Null)
+        Reply::empty()
     }
 
     /// It cannot blink.
-    fn set_locator(&mut self, path: &str, change: &Value, if_match: Option<&str>) -> Reply {
-        if self.wanted_etag.is_some() && if_match != self.wanted_etag {
-            return Reply::error(412, "PreconditionFailed");
-        }
+    fn set_locator(&mut self, path: &str, change: &Value) -> Reply {
         if change["IndicatorLED"] == "Blinking" {
             return Reply::error(400, "PropertyValueNotInList");
         }
         for (name, value) in change.as_object().unwrap() {
             self.at(path)[name.as_str()] = value.clone();
         }
-        Reply::new(204, Value::Null)
+        Reply::empty()
     }
 
-    fn set_boot(&mut self, path: &str, boot: &Value, if_match: Option<&str>) -> Reply {
-        if self.wanted_etag.is_some() && if_match != self.wanted_etag {
-            return Reply::error(412, "PreconditionFailed");
-        }
+    fn set_boot(&mut self, path: &str, boot: &Value) -> Reply {
         for (name, value) in boot.as_object().unwrap() {
             self.at(path)["Boot"][name.as_str()] = value.clone();
         }
@@ -308,6 +422,6 @@ impl Simulated {
             self.done
                 .extend(boot["BootSourceOverrideTarget"].as_str().map(str::to_owned));
         }
-        Reply::new(204, Value::Null)
+        Reply::empty()
     }
 }
