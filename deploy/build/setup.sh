@@ -69,6 +69,8 @@ gate=(
     zsh             # shells whose completion is tested
     fish
     ipmitool        # checks the controller that the tests bring for cipher suite 17
+    webhook         # the hook of a power driver
+    wakeonlan       # sends the packet that ours must equal
 )
 suites=(
     rpm             # builds and tests the RPM
@@ -220,7 +222,7 @@ fi
 "${install[@]}" -qq "${missing[@]}" >/dev/null
 # And this keeps them from starting when the system does. Those that ran before are left alone.
 if command -v systemctl >/dev/null; then
-    for pair in rsyslog:rsyslog openipmi:openipmi ipmitool:ipmievd prometheus:prometheus etcd-server:etcd isc-dhcp-server:isc-dhcp-server isc-dhcp-relay:isc-dhcp-relay kea-dhcp4-server:kea-dhcp4-server nginx-light:nginx tftpd-hpa:tftpd-hpa; do
+    for pair in rsyslog:rsyslog openipmi:openipmi ipmitool:ipmievd webhook:webhook prometheus:prometheus etcd-server:etcd isc-dhcp-server:isc-dhcp-server isc-dhcp-relay:isc-dhcp-relay kea-dhcp4-server:kea-dhcp4-server nginx-light:nginx tftpd-hpa:tftpd-hpa; do
         [[ " ${missing[*]} " != *" ${pair%:*} "* ]] || systemctl disable --quiet "${pair#*:}" || true
     done
 fi

@@ -2,6 +2,7 @@
 
 mod call;
 mod cause;
+pub mod guard;
 pub mod oidc;
 pub mod outbound;
 mod size_limit;

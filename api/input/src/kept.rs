@@ -204,6 +204,11 @@ fn lacking_own_secret(state: &State, object: &Object) -> Option<Problem> {
     if let Object::User(user) = object {
         return against_user(state, user);
     }
+    // Only a login needs a secret.
+    if matches!(object, Object::PowerDriver(driver) if driver.user.is_none() && driver.secret.is_none())
+    {
+        return None;
+    }
     if object.bmc().is_none() {
         super::secret_field(object.kind())?;
     }

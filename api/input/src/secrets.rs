@@ -10,7 +10,7 @@ mod urls;
 
 pub(crate) use put_back::put_back;
 
-use muster_model::{BIOS_PARAM, HIDDEN, ObjectKind, WebhookFormat};
+use muster_model::{BIOS_PARAM, HIDDEN, ObjectKind, PowerDriver, WebhookFormat};
 use muster_types::bearer;
 use serde_json::Value;
 
@@ -139,6 +139,15 @@ pub fn is_hidden(fields: &Fields, name: &str) -> bool {
         value == HIDDEN || has_hidden_part(subject(name, fields.get("name")), value)
     };
     fields.get(name).is_some_and(is_hidden)
+}
+
+/// The fields with URLs that nodes call. Their paths may be credentials, so only who may change them sees these.
+pub fn called_urls(kind: ObjectKind) -> &'static [&'static str] {
+    match kind {
+        ObjectKind::Webhook => &["url"],
+        ObjectKind::PowerDriver => &PowerDriver::URL_FIELDS,
+        _ => &[],
+    }
 }
 
 /// The field that can be a credential as a whole.

@@ -8,7 +8,6 @@ mod backlog;
 mod body;
 mod chat;
 mod events;
-mod guard;
 mod headers;
 mod progress;
 mod syslog;
@@ -21,7 +20,7 @@ pub use events::kinds as event_kinds;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use muster_client::outbound;
+use muster_client::{guard, outbound};
 use muster_raft::Cluster;
 use muster_storage::State;
 use muster_storage::journal::Receiver;

@@ -60,11 +60,24 @@ pub enum Question {
         /// What `Consoles::answer` takes.
         request: Value,
     },
+    /// Tells the node to send a Wake-on-LAN packet. The answer has the addresses that it went to.
+    Wake(Wake),
     /// Tells the node to fail now, if the others can go on without it.
     Fail {
         /// How.
         how: Failure,
     },
+}
+
+/// A Wake-on-LAN packet to send.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Wake {
+    /// The NIC to wake.
+    pub mac: Mac,
+    /// Where to send it, if not into the node's own networks.
+    pub broadcast: Option<Ipv4Addr>,
+    /// The end of the turn. Nothing is sent later.
+    pub until: Timestamp,
 }
 
 /// A network in which a node serves DHCP.

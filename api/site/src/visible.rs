@@ -88,7 +88,7 @@ pub fn object(rights: &Rights, state: &State, object: &Object, shown: Value) -> 
         *problems = vec![HIDDEN_REASON.into()];
     }
     if !reads_url(rights, &target) {
-        hide_webhook_path(object, &mut shown);
+        hide_url_paths(object, &mut shown);
     }
     if let Object::Reservation(reservation) = object
         && let Some((uuid, name)) = reservation.machine.zip(shown.get_mut("machine"))
@@ -100,19 +100,26 @@ pub fn object(rights: &Rights, state: &State, object: &Object, shown: Value) -> 
     Some(shown)
 }
 
-/// Whether the whole URL of a webhook may be read. True for all other kinds.
+/// Whether the whole URLs of a webhook or a driver may be read. True for all other kinds.
 pub fn reads_url(rights: &Rights, target: &Target<'_>) -> bool {
-    target.scope != ObjectKind::Webhook.into() || rights.may(Verb::Write, &target.field("url"))
+    let Scope::Objects(kind) = target.scope else {
+        return true;
+    };
+    secrets::called_urls(kind)
+        .iter()
+        .all(|field| rights.may(Verb::Write, &target.field(*field)))
 }
 
-/// Leaves of the URL of a webhook only its host. For many receivers the rest is the password.
-pub fn hide_webhook_path(object: &Object, shown: &mut Value) {
-    if let (Object::Webhook(_), Some(url)) = (object, shown.get_mut("url")) {
-        *url = url_without_path(url.as_str().unwrap_or_default()).into();
+/// Leaves of the URLs of a webhook or a driver only their hosts. For many receivers the rest is the password.
+pub fn hide_url_paths(object: &Object, shown: &mut Value) {
+    for field in secrets::called_urls(object.kind()) {
+        if let Some(url) = shown.get_mut(field) {
+            *url = url_without_path(url.as_str().unwrap_or_default()).into();
+        }
     }
 }
 
-/// The URL of a webhook as [`hide_webhook_path`] shows it.
+/// A URL as [`hide_url_paths`] shows it.
 pub fn url_without_path(text: &str) -> String {
     match reqwest::Url::parse(text) {
         Ok(url) if url.path() == "/" && url.query().is_none() && url.password().is_none() => {
@@ -190,8 +197,8 @@ fn machine(state: &State, uuid: Uuid) -> Target<'_> {
 /// Hides the secrets in what an event or an audit entry shows. These are copied to other systems.
 pub fn hide_secrets(object: Option<&Object>, shown: &mut Value) {
     match (object, shown) {
-        (Some(webhook @ Object::Webhook(_)), shown) => {
-            hide_webhook_path(webhook, shown);
+        (Some(object), shown) if !secrets::called_urls(object.kind()).is_empty() => {
+            hide_url_paths(object, shown);
             secrets::hide_inside("", shown);
         }
         (Some(object), Value::Object(fields)) => secrets::hide(object.kind(), fields),

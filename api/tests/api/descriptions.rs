@@ -20,6 +20,7 @@ fn small(kind: ObjectKind) -> Value {
             json!({"url": "http://localhost:9/", "secret": "a long random text"})
         }
         ObjectKind::Certificate => crate::common::certificate(),
+        ObjectKind::PowerDriver => json!({"protocol": "wol"}),
         ObjectKind::Expected => json!({"serial": "7XK2Q53"}),
         ObjectKind::Task => json!({"script": "true"}),
         ObjectKind::Workflow => json!({"steps": [{"reboot": true}]}),

@@ -26,6 +26,7 @@ mod dhcp;
 mod dhcp_notes;
 mod diverged;
 mod drain;
+mod drivers;
 mod dry_run;
 mod events;
 mod exec;

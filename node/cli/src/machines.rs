@@ -3,6 +3,8 @@
 mod add;
 mod bios;
 mod bmc;
+mod bmc_check;
+mod bmc_driver;
 mod bmc_ssh;
 mod boot;
 mod claim;

@@ -1,5 +1,7 @@
 //! Reads MAAS: the JSON of its command line.
 
+mod drivers;
+
 use std::collections::BTreeMap;
 
 use ipnet::Ipv4Net;
@@ -232,11 +234,10 @@ fn node(import: &mut Import<'_>, mut record: Record, logins: &mut Logins, macs: 
         return record.discard(&mut import.report);
     }
     params(import, &mut draft, &mut record);
-    let report = &mut import.report;
-    labels(&mut draft, &mut record, report);
-    let login = id.and_then(|id| logins.remove(&id));
-    controller(&mut draft, &mut record, login, report);
-    record.close(report);
+    labels(&mut draft, &mut record, &mut import.report);
+    let id = id.unwrap_or_default();
+    controller(import, &mut draft, &mut record, &id, logins.remove(&id));
+    record.close(&mut import.report);
     draft.add(import);
 }
 
@@ -312,20 +313,31 @@ fn labels(draft: &mut Draft, node: &mut Record, report: &mut Report) {
 }
 
 /// `exported` is from `machines power-parameters`.
-fn controller(draft: &mut Draft, node: &mut Record, exported: Option<Record>, report: &mut Report) {
+fn controller(
+    import: &mut Import<'_>,
+    draft: &mut Draft,
+    node: &mut Record,
+    id: &str,
+    exported: Option<Record>,
+) {
     let own = node.records("power_parameters").pop();
     let Some(kind) = node.text("power_type").filter(|it| it != "manual") else {
         return;
     };
     let none = || Record::new(node.place.at(1), Vec::new());
     let mut parameters = exported.or(own).unwrap_or_else(none);
-    let login = Login {
-        address: parameters.text("power_address"),
-        user: parameters.text("power_user"),
-        password: parameters.text("power_pass"),
-    };
-    let how = "Add the output of `machines power-parameters`.";
-    draft.controller(&kind, login, how, report);
+    if drivers::POWER_TYPES.contains(&kind.as_str()) {
+        drivers::carry_over(import, draft, &kind, id, &mut parameters);
+    } else {
+        let login = Login {
+            address: parameters.text("power_address"),
+            user: parameters.text("power_user"),
+            password: parameters.text("power_pass"),
+        };
+        let how = "Add the output of `machines power-parameters`.";
+        draft.controller(&kind, login, how, &mut import.report);
+    }
+    let report = &mut import.report;
     if draft.machine.bmc.is_some() {
         // So the ledger reports the parameters that are left.
         parameters.enter_export("controller", &IDLE, report);

@@ -441,7 +441,9 @@ impl Draft {
         let place = &self.place.at(self.place.line);
         let name = &self.machine.name;
         let Ok(protocol) = kind.parse::<BmcProtocol>() else {
-            let text = format!("Muster controls power by IPMI or Redfish, not by `{kind}`.");
+            let text = format!(
+                "Muster controls power by IPMI or Redfish, not by `{kind}`. A power driver may do; see `muster explain driver`."
+            );
             return report.left_out(place, name, text);
         };
         let Login {
@@ -460,7 +462,7 @@ impl Draft {
             password_sealed: None,
             protocol: Some(protocol),
             certificate: None,
-            ssh: None,
+            ..Bmc::default()
         };
         if !bmc.against().is_empty() {
             let text = "Its BMC is left out, because its address or its login is not valid. Muster uses no plain HTTP.";

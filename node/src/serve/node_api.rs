@@ -9,6 +9,7 @@ use std::time::Duration;
 use futures::future::BoxFuture;
 use metrics_exporter_prometheus::PrometheusHandle;
 use muster_bmc_service::consoles::Consoles;
+use muster_bmc_service::drivers::wake;
 use muster_raft::{Answerer, Cluster, Error};
 use muster_site::node::{About, HostNetwork, Node, Question};
 use muster_storage::command::DhcpClient;
@@ -69,6 +70,8 @@ impl NodeApi {
                 &self.agent_calls.heard(machine),
             )),
             Question::Console { request } => consoles.answer(request).await,
+            Question::Wake(packet) => wake::send(&self.cluster, packet, &self.networks())
+                .map(|addresses| muster_types::values::to_json(&addresses)),
             Question::Fail { how } => {
                 fault_injection::carry_out(&self.cluster, how).await?;
                 Ok(Value::Null)

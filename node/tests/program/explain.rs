@@ -78,6 +78,22 @@ fn fit_initrd_source(bootenv: &mut Value, name: &str, value: &Value) {
     }
 }
 
+/// A driver whose protocol allows this value of a field. None if that of the example does.
+fn fitting_driver(name: &str, value: &Value) -> Option<Value> {
+    let url = "https://localhost:9/{id}";
+    let hook =
+        json!({"name": "lab", "protocol": "hook", "on_url": url, "off_url": url, "query_url": url});
+    let proxmox = json!({"name": "lab", "protocol": "proxmox", "url": "https://localhost:9", "user": "a@pve!b", "secret": "c"});
+    match (name, value.as_str()) {
+        ("secret", _) | ("url" | "user" | "ca", Some(_)) | ("protocol", Some("proxmox")) => {
+            Some(proxmox)
+        }
+        ("protocol", Some("hook")) => Some(hook),
+        (_, Some(_)) if name.ends_with("_url") || name.ends_with("_pattern") => Some(hook),
+        _ => None,
+    }
+}
+
 /// A valid object, and a map in it whose fields are checked.
 struct Sample<'a> {
     dir: &'a Path,
@@ -94,6 +110,18 @@ impl Sample<'_> {
     /// The object with another value for a field. Null leaves the field out.
     fn with(&self, name: &str, value: &Value) -> Value {
         let mut object = self.object.clone();
+        if self.kind == ObjectKind::PowerDriver {
+            object = fitting_driver(name, value).unwrap_or(object);
+        }
+        if self.pointer == "/bmc"
+            && matches!(
+                (name, value.as_str()),
+                ("driver", Some(_)) | ("user", None | Some(""))
+            )
+        {
+            // It has either a driver or a login.
+            object["bmc"] = json!({"driver": "lab", "address": "1"});
+        }
         let is_step = self.pointer.ends_with("/steps/0") || self.pointer.ends_with("/always/0");
         if is_step {
             // The step may name the workflow of the example, which cannot run itself.

@@ -101,10 +101,16 @@ impl Generator {
             ObjectKind::Bootenv => {
                 json!([{"name": "live", "kernel": "vmlinuz", "kernel_args": self.text()}])
             }
+            ObjectKind::PowerDriver => {
+                let url = format!("{NOWHERE}/{{id}}?token={}", self.secret());
+                json!([{"name": "plugs", "protocol": "hook", "on_url": url, "off_url": url, "query_url": url,
+                    "secret": self.secret()}, {"name": "lab", "protocol": "wol"}])
+            }
             ObjectKind::Machine => json!([
                 {"name": "m1", "macs": ["52:54:00:00:01:01"], "labels": {"rack": "r1"}, "profiles": ["p"],
                     "bmc": self.bmc("52:54:00:00:02:01"), "params": {"pin": self.secret(), "proxy": [self.text()]}},
                 {"name": "m2", "macs": ["52:54:00:00:01:02"], "params": {"pin": self.secret()}},
+                {"name": "m4", "macs": ["52:54:00:00:01:04"], "bmc": {"driver": "lab", "address": "52:54:00:00:01:04"}},
             ]),
             ObjectKind::Subnet => json!([{"name": "lab", "cidr": "192.0.2.0/24", "mode": "off",
                 "options": {"67": self.text()}}]),

@@ -169,6 +169,46 @@ fn maas_moves() {
 }
 
 #[test]
+fn the_hooks_and_vms_of_maas_get_power_drivers() {
+    // No node calls these: the name resolves to loopback, which the guard refuses.
+    let hook = |host: &str| {
+        json!({"power_on_uri": format!("http://{host}:9/3/on?token=hush-7"), "power_off_uri": format!("http://{host}:9/3/off"),
+            "power_query_uri": format!("http://{host}:9/3"), "power_on_regex": r"status.*\:.*running", "power_token": "hush-8"})
+    };
+    let vm = |id: &str| {
+        json!({"power_address": "localhost:9", "power_user": "maas@pve", "power_token_name": "power",
+            "power_token_secret": "hush-9", "power_vm_name": id})
+    };
+    let powered = [
+        ("webhook", hook("localhost")),
+        ("proxmox", vm("101")),
+        ("proxmox", vm("db")),
+        ("webhook", hook("127.0.0.1")),
+    ];
+    let mut source = maas();
+    for (number, (power_type, parameters)) in powered.into_iter().enumerate() {
+        source.as_array_mut().unwrap().push(json!({"system_id": format!("id{number}"), "hostname": format!("p{number}"),
+            "power_type": power_type, "power_parameters": parameters,
+            "interface_set": [{"name": "eth0", "mac_address": format!("52:54:00:00:08:0{number}")}]}));
+    }
+    let (desk, _site) = moved("maas", &source, None, &["loopback", "the driver's `ca`"]);
+    for (machine, driver, id) in [
+        ("p0", "hook-p0", "id0"),
+        ("p1", "proxmox", "101"),
+        ("p2", "proxmox", "db"),
+    ] {
+        let bmc = &get(&desk, &format!("machines get {machine}"))["bmc"];
+        assert_eq!([&bmc["driver"], &bmc["address"]], [driver, id]);
+    }
+    assert_eq!(get(&desk, "machines get p3")["bmc"], Value::Null);
+    let proxmox = get(&desk, "drivers get proxmox");
+    assert_eq!(
+        [&proxmox["url"], &proxmox["user"]],
+        ["https://localhost:9", "maas@pve!power"]
+    );
+}
+
+#[test]
 fn foreman_moves_with_the_pools_of_its_proxy() {
     let dhcpd = "subnet 10.77.0.0 netmask 255.255.255.0 { range 10.77.0.100 10.77.0.200; option routers 10.77.0.1;\n\
                  next-server 10.77.0.1; filename \"pxelinux.0\"; }";

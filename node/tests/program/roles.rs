@@ -144,7 +144,7 @@ fn an_export_has_what_people_wrote_and_the_user_may_read() {
     user.check(
         &format!("{} export out", by(&user, &site, "ops")),
         0,
-        "may not read: roles, users",
+        "may not read: roles, drivers, users",
     );
     assert_eq!(
         fs::read_to_string(user.path("out/roles.yaml")).unwrap(),

@@ -116,6 +116,12 @@ features! {
     SkippedTargets = 8,
     /// The machines of one bundle can swap their MACs.
     MacSwaps = 8,
+    /// Roles can name the kind `drivers`.
+    PowerDrivers = 8,
+    /// A failed or cancelled power action is cleaned up, and a release waits for a firmware update.
+    PowerCleanup = 8,
+    /// A firmware update remembers the version that it replaces.
+    FormerVersions = 8,
 }
 
 impl State {

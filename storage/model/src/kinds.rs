@@ -17,6 +17,7 @@ mod machine;
 mod medium;
 mod param;
 mod pool;
+mod power_driver;
 mod profile;
 mod provider;
 mod reference;
@@ -45,6 +46,7 @@ pub use machine::Machine;
 pub use medium::{BootFiles, Medium};
 pub use param::{Param, Purpose};
 pub use pool::MachinePool;
+pub use power_driver::{DriverProtocol, PowerDriver};
 pub use profile::Profile;
 pub use provider::Provider;
 pub use reference::Reference;
@@ -369,6 +371,7 @@ kinds! {
     Artifact(Artifact),
     Medium(Box<Medium>),
     Bootenv(Bootenv),
+    PowerDriver(Box<PowerDriver>),
     Machine(Machine),
     Subnet(Box<Subnet>),
     Subnet6(Box<Subnet6>),

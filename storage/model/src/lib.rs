@@ -34,18 +34,19 @@ pub use expression::{
 pub use iso_paths::{iso_path, machine_of_iso_path};
 pub use kinds::{
     Artifact, ArtifactSettings, AtOnce, BootFiles, Bootenv, Certificate, ConflictDetection,
-    Content, DelegateTo, DiscoveryRule, Environment, Expected, HIDDEN, HardwareMatch, HelpGroup,
-    Identity, InitrdSource, JournalSettings, Kind, LOCAL, Listed, Machine, MachinePool, Match,
-    Medium, NamedInitrd, Object, ObjectKind, On, Param, Params, ParamsMut, Profile, Provider,
-    Purpose, RecordType, RecordValue, Reference, RenderedFile, Reservation, Role, SecretField,
-    Settings, SiteDhcp, Subnet, Subnet6, Subnet6Mode, SubnetMode, Syslog, Task, Template,
-    UnknownKind, User, Webhook, WebhookFormat, Workflow, WorkflowStep, Zone, ZoneRecord, schema_of,
+    Content, DelegateTo, DiscoveryRule, DriverProtocol, Environment, Expected, HIDDEN,
+    HardwareMatch, HelpGroup, Identity, InitrdSource, JournalSettings, Kind, LOCAL, Listed,
+    Machine, MachinePool, Match, Medium, NamedInitrd, Object, ObjectKind, On, Param, Params,
+    ParamsMut, PowerDriver, Profile, Provider, Purpose, RecordType, RecordValue, Reference,
+    RenderedFile, Reservation, Role, SecretField, Settings, SiteDhcp, Subnet, Subnet6, Subnet6Mode,
+    SubnetMode, Syslog, Task, Template, UnknownKind, User, Webhook, WebhookFormat, Workflow,
+    WorkflowStep, Zone, ZoneRecord, schema_of,
 };
 pub use records::{
     AgentHost, AgentProcess, Agents, Alert, AlertKind, Applied, AppliedBootenv, AppliedField,
     AppliedFields, Attempt, BIOS_PARAM, Batch, BiosSettings, Block, BmcCause, BmcChange,
     BmcIdentity, BmcProblem, BootReport, BootStep, ChangeNote, Choice, ClaimCreation, ClaimExpiry,
-    ClientKey, Credential, Delegation, DeletedMachine, Discovered, DiscoveryReport, Disk,
+    Cleanup, ClientKey, Credential, Delegation, DeletedMachine, Discovered, DiscoveryReport, Disk,
     DiskChoice, DiskContents, DiskState, Ended, ExternalLease, FACTS_MAX, Fact, Failure,
     FirmwareInventory, FirmwareUpdate, FirmwareVersion, FormerMark, Handover, Hardware,
     HardwareChange, HardwareHealth, HealthLevel, HealthReading, HealthReport, INSTALL_DISK,

@@ -1,5 +1,7 @@
 //! A node's work with BMCs. The protocols are in `muster-bmc`, which knows no cluster.
 
 pub mod consoles;
+pub mod drivers;
 pub mod power;
+mod problem;
 pub mod readings;

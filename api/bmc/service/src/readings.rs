@@ -6,7 +6,7 @@ use std::collections::HashMap;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-use muster_bmc::order::Controller as _;
+use muster_bmc::order::{Controller as _, Ending};
 use muster_bmc::{Session, Shortcuts, Target};
 use muster_raft::Cluster;
 use muster_site::prepare::open_secret;
@@ -20,6 +20,9 @@ use parking_lot::Mutex;
 use serde_json::{Value, json};
 use tokio::time::{Instant, timeout_at};
 use uuid::Uuid;
+
+use crate::drivers;
+pub(crate) use crate::problem::failed;
 
 /// How long a reading may take.
 const READ: Duration = Duration::from_secs(25);
@@ -43,11 +46,29 @@ pub fn target(cluster: &Cluster, machine: &Machine) -> Result<Target, BmcProblem
         .bmc
         .as_ref()
         .ok_or_else(|| failed("the machine has no BMC".to_owned()))?;
+    if bmc.driver.is_some() {
+        return Err(failed(Bmc::ONLY_POWER));
+    }
     let password =
         open_secret(cluster, &Object::Machine(machine.clone())).map_err(|it| failed(it.detail))?;
     let mut target = target_with(cluster, bmc, password)?;
     target.recall(&cluster.read(|state| state.power_or_blank(machine.uuid)));
+    cluster.read(|state| target.set_site_quirks(&state.settings().bmc_quirks));
     Ok(target)
+}
+
+/// What a power action or a clean-up has learned of a BMC.
+pub(crate) fn of_ending(cluster: &Cluster, machine: &Machine, ending: &Ending) -> Option<Reading> {
+    let (bmc, status) = (machine.bmc.as_ref()?, ending.status.as_ref());
+    (status.is_some() || ending.problem.is_some()).then(|| Reading {
+        machine: machine.uuid,
+        address: bmc.address.clone(),
+        state: status.map(|status| (status.state, cluster.now())),
+        identity: status
+            .map(|status| identity_to_report(cluster, machine.uuid, &status.identity))
+            .unwrap_or_default(),
+        problem: ending.problem.clone(),
+    })
 }
 
 /// The target for a BMC that may not be stored yet.
@@ -59,7 +80,7 @@ pub fn target_with(cluster: &Cluster, bmc: &Bmc, password: String) -> Result<Tar
 
 /// A BMC as a merge patch. Without a password, the stored one stays.
 pub fn patch(bmc: &Bmc, password: Option<&str>) -> Value {
-    let mut fields = json!({"address": bmc.address, "user": bmc.user, "protocol": bmc.protocol, "certificate": bmc.certificate});
+    let mut fields = json!({"address": bmc.address, "driver": null, "user": bmc.user, "protocol": bmc.protocol, "certificate": bmc.certificate});
     if let Some(password) = password {
         json_patch::merge(&mut fields, &json!({"password": password}));
     }
@@ -114,15 +135,20 @@ impl BmcReader {
             {
                 return Err(problem.clone());
             }
+            let at = cluster.now();
+            if machine.driver().is_some() {
+                let status = timeout_at(end, Box::pin(drivers::status(cluster, machine))).await;
+                return Ok(status.map_err(|_| late())??.map(|status| (status, at)));
+            }
             let mut target = target(cluster, machine)?.for_poll();
             target.take_shortcuts(shortcuts.take().unwrap_or_default());
-            let (mut session, at) = (Session::new(target), cluster.now());
+            let mut session = Session::new(target);
             let status = timeout_at(end, session.status()).await;
             let status = status.unwrap_or_else(|_| Err(late()));
             if let Ok(status) = &status
                 && check_identity(cluster, machine.uuid, &status.identity).is_ok()
             {
-                report = session.health();
+                report = timeout_at(end, session.health()).await.ok().flatten();
             }
             *shortcuts = status.is_ok().then(|| session.shortcuts());
             let refusal = status
@@ -132,9 +158,12 @@ impl BmcReader {
             *refused = machine.bmc.as_deref().cloned().zip(refusal);
             // Also after a time-out, because BMCs have few sessions.
             session.close().await;
-            status.map(|status| (status, at))
+            status.map(|status| Some((status, at)))
         };
-        let found: Result<_, BmcProblem> = asked.await;
+        let (found, problem) = match asked.await {
+            Ok(found) => (found, None),
+            Err(problem) => (None, Some(problem)),
+        };
         let reading = Reading {
             machine: machine.uuid,
             address: machine
@@ -142,12 +171,12 @@ impl BmcReader {
                 .as_ref()
                 .map(|it| it.address.clone())
                 .unwrap_or_default(),
-            state: found.as_ref().ok().map(|(status, at)| (status.state, *at)),
+            state: found.as_ref().map(|(status, at)| (status.state, *at)),
             identity: found
                 .as_ref()
                 .map(|(status, _)| identity_to_report(cluster, machine.uuid, &status.identity))
                 .unwrap_or_default(),
-            problem: found.err(),
+            problem,
         };
         let health = HealthReading {
             machine: machine.uuid,
@@ -195,13 +224,5 @@ async fn propose(cluster: &Cluster, command: PowerCommand) {
             Ok(outcome) => cluster.applied(outcome.revision).await,
             Err(error) => tracing::debug!(%error, "cannot store what BMCs said"),
         }
-    }
-}
-
-/// A problem that has no cause of its own.
-pub(crate) fn failed(detail: impl Into<String>) -> BmcProblem {
-    BmcProblem {
-        cause: BmcCause::Answer,
-        detail: detail.into(),
     }
 }

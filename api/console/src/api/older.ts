@@ -1,10 +1,10 @@
-// Lets the page go on at an older node: 0.6.0 does not know the lifecycle of machines, nor 0.5.0 IPv6 subnets.
+// Lets the page go on at an older node: 0.6.0 does not know lifecycles and power drivers, nor 0.5.0 IPv6 subnets.
 
 import { problemOf, readAll } from './request';
 import type { Schema } from './types';
 
 /** The kinds of events that a node may not know, the newest first. */
-const NEW_KINDS = ['lifecycle', 'subnet6'];
+const NEW_KINDS = ['driver', 'lifecycle', 'subnet6'];
 
 /** Asks for events of these kinds. As long as the node refuses the list, asks again without the newest kind. */
 export async function withKnownKinds<T>(kinds: string, ask: (kinds: string) => Promise<T>): Promise<T> {
@@ -32,7 +32,7 @@ export async function searchMachines<T>(where: string | undefined, choices: stri
 
 /** Whether a list has failed only because the node does not know its kind. */
 export const isUnknownKind = (plural: string, error: unknown) =>
-  plural === 'subnets6' && problemOf(error).status === 404;
+  ['subnets6', 'drivers'].includes(plural) && problemOf(error).status === 404;
 
 /** The IPv6 subnets, as far as the node and the role have any. */
 export async function readSubnets6(): Promise<Schema['Subnet6'][]> {

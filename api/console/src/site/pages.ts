@@ -72,6 +72,7 @@ const TITLES: Record<string, string> = {
   pools: 'Machine pools',
   providers: 'SSO providers',
   subnets6: 'IPv6 subnets',
+  drivers: 'Power drivers',
 };
 
 /** Several objects of a kind, as a title. */

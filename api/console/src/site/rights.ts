@@ -36,8 +36,9 @@ export function allows(rules: Rule[], verb: Verb, kind: string, thing?: Thing): 
   const isAdmin = ({ verbs, kinds }: Rule) =>
     verbs.includes('admin') && (!['power', 'run', 'console', 'firmware'].includes(verb) || kinds.includes('*'));
   // Whoever changes a script, or chooses one for a pool, is root on machines, so rules on `*` leave these kinds out.
-  // They leave out IPv6 subnets too, which are newer than they are.
-  const mustBeNamed = ['tasks', 'workflows', 'pools', 'subnets6'].includes(kind) && ['write', 'delete'].includes(verb);
+  // They leave out IPv6 subnets and power drivers too, which are newer than they are.
+  const mustBeNamed =
+    ['tasks', 'workflows', 'pools', 'subnets6', 'drivers'].includes(kind) && ['write', 'delete'].includes(verb);
   const isGiven = ({ verbs, kinds }: Rule) => verbs.includes(verb) && (!mustBeNamed || kinds.includes(kind));
   const isAbout = ({ kinds }: Rule) =>
     kinds.includes(kind) ||

@@ -49,7 +49,10 @@ pub fn value(value: &Value) -> Value {
                     }
                     _ if may_be_secret(super::subject(name, fields.get("name"))) => SCRUBBED.into(),
                     // Many receivers of webhooks have their key in the path.
-                    Value::String(url) if name == "url" && fields.contains_key("events") => {
+                    Value::String(url)
+                        if name == "url" && fields.contains_key("events")
+                            || name.ends_with("_url") && fields.contains_key("query_url") =>
+                    {
                         without_path(url).into()
                     }
                     it => self::value(it),

@@ -4,7 +4,7 @@ use std::time::{Duration, SystemTime};
 
 use base64::Engine as _;
 use base64::engine::general_purpose::{STANDARD, STANDARD_NO_PAD};
-use muster_client::outbound;
+use muster_client::{guard, outbound};
 use muster_raft::Cluster;
 use muster_site::prepare;
 use muster_storage::model::{Object, Webhook, WebhookFormat};
@@ -12,7 +12,6 @@ use reqwest::{Client, Response, StatusCode, Url, header};
 use ring::hmac;
 use serde_json::json;
 
-use super::guard::{self, Guarded};
 use super::target::Event;
 use super::{body, headers};
 
@@ -139,14 +138,8 @@ impl Link {
         let own_headers = prepare::open_headers(cluster, webhook)
             .and_then(|opened| headers::parse(&opened))
             .map_err(|problem| problem.detail)?;
-        let tls = match url.scheme() {
-            "https" => outbound::load_tls(webhook.ca.clone()).await?,
-            _ => outbound::unused_tls()?,
-        };
-        // A redirect or a proxy would lead around the guard.
-        let client = outbound::http_without_redirects(tls)
-            .dns_resolver(Guarded)
-            .no_proxy()
+        let client = guard::client(url.scheme() == "https", webhook.ca.clone())
+            .await?
             .connect_timeout(ANSWER_WAIT)
             .timeout(ANSWER_WAIT)
             .default_headers(own_headers);

@@ -168,7 +168,7 @@ impl Applying {
             warning: None,
         };
         applying.settle_machine(state, &mut fields)?;
-        applying.settle_webhook(&mut fields);
+        applying.settle_urls(&mut fields);
         let mut merged = Draft::of_fields(kind, fields)?;
         merged.read_at = read_at;
         Ok((applying, merged))
@@ -248,12 +248,17 @@ impl Applying {
         Ok(())
     }
 
-    /// An existing webhook keeps its URL if the file has it as a reader sees it, without its path.
-    fn settle_webhook(&self, fields: &mut Fields) {
-        if let Some(Object::Webhook(webhook)) = self.known.as_deref().map(|known| &known.object)
-            && text(fields, "url") == Some(visible::url_without_path(&webhook.url).as_str())
-        {
-            fields.insert("url".to_owned(), webhook.url.clone().into());
+    /// An existing webhook or driver keeps a URL if the file has it as a reader sees it, without its path.
+    fn settle_urls(&self, fields: &mut Fields) {
+        let Some(known) = self.known.as_deref() else {
+            return;
+        };
+        for &name in muster_input::secrets::called_urls(known.object.kind()) {
+            if let Some(url) = text(&known.object.fields(), name)
+                && text(fields, name) == Some(visible::url_without_path(url).as_str())
+            {
+                fields.insert(name.to_owned(), url.into());
+            }
         }
     }
 

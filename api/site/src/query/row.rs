@@ -299,7 +299,7 @@ fn of_machine(state: &State, machine: &Machine, name: &str) -> Option<Value> {
             .power(uuid)
             .filter(|_| machine.bmc.is_some())
             .map(|it| to_json(&view::power(state, it))),
-        fields::HEALTH | fields::FIRMWARE if machine.bmc.is_none() => None,
+        fields::HEALTH | fields::FIRMWARE if !machine.has_real_bmc() => None,
         fields::HEALTH => Some(to_json(&view::health(state, &state.hardware_health(uuid)))),
         fields::FIRMWARE => Some(to_json(&view::firmware(
             state,

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use muster_input::{PASSWORD_HASH, keep_nothing};
 use muster_storage::State;
-use muster_storage::model::{HIDDEN, LOCAL, Listed as _, Machine, Object, Param, Webhook};
+use muster_storage::model::{Bmc, HIDDEN, LOCAL, Listed as _, Machine, Object, Param, Webhook};
 use muster_storage::state::take_over;
 use muster_types::{Code, Problem};
 use serde_json::Value;
@@ -112,6 +112,10 @@ fn keep_name(machine: &mut Machine, present: &Machine) -> Option<String> {
 /// A controller cannot be without its password, so it stays as it is now. Returns a warning if it was another one.
 fn keep_bmc(object: &mut Object, present: Option<&Object>) -> Option<String> {
     let now = present.and_then(Object::bmc).cloned().map(Box::new);
+    let has_driver = |bmc: &Bmc| bmc.driver.is_some();
+    if object.bmc().is_some_and(has_driver) && now.as_deref().is_none_or(has_driver) {
+        return None;
+    }
     let earlier = match object {
         Object::Machine(it) => std::mem::replace(&mut it.bmc, now.clone()),
         Object::Expected(it) => std::mem::replace(&mut it.bmc, now.clone()),
@@ -130,6 +134,9 @@ fn settle_secret(
     given: Option<&str>,
 ) -> Result<(), Problem> {
     let kind = object.kind();
+    if given.is_none() && matches!(object, Object::PowerDriver(driver) if driver.secret.is_none()) {
+        return Ok(());
+    }
     let is_own = muster_input::secret_field(kind).is_some();
     let Some(secret) = object.secret().filter(|_| is_own) else {
         let unwanted = |_| {
@@ -142,11 +149,12 @@ fn settle_secret(
     };
     *secret.plain = Some(given.unwrap_or(HIDDEN).to_owned());
     let (name, belongs_to) = (secret.name, secret.belongs_to);
-    let why = match (given, present, belongs_to.first().copied()) {
+    let changed = belongs_to.iter().copied().find(|field| {
+        present.is_some_and(|present| present.fields().get(*field) != object.fields().get(*field))
+    });
+    let why = match (given, present, changed) {
         (None, None, _) => format!("the `{name}` of a deleted {kind} is not kept"),
-        (None, Some(present), Some(field))
-            if present.fields().get(field) != object.fields().get(field) =>
-        {
+        (None, Some(_), Some(field)) => {
             format!("the `{field}` would change, and the stored `{name}` is for the present one")
         }
         _ => return Ok(()),

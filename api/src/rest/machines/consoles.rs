@@ -9,7 +9,7 @@ use muster_bmc_service::consoles::{ConsoleId, ConsoleRequest, Vendor, host_keys}
 use muster_bmc_service::readings;
 use muster_storage::access::{Target, Verb};
 use muster_storage::journal::Act;
-use muster_storage::model::Machine;
+use muster_storage::model::{Bmc, Machine};
 use muster_storage::state::PAUSED;
 use muster_types::consoles::{
     self as api, BmcHostKey, ConsoleInput, ConsoleQuery, HostKeyQuery, KEYS_MAX, SerialConsole,
@@ -127,6 +127,9 @@ async fn permitted(
         let rights = access.rights_now(state, now)?;
         let machine = lookup::machine(&rights, state, key)?;
         rights.require(verb, &Target::machine(machine))?;
+        if machine.driver().is_some() {
+            return Err(Problem::new(Code::Conflict, Bmc::ONLY_POWER));
+        }
         Ok((machine.clone(), ConsoleId::of(state, machine.uuid)))
     })
 }

@@ -8,7 +8,7 @@ use muster_bmc_service::readings::hardware::{REQUEST_WAIT, obstacle, store_healt
 use muster_site::view;
 use muster_storage::access::{Rights, Target, Verb};
 use muster_storage::journal::Act;
-use muster_storage::model::{BmcProblem, Machine};
+use muster_storage::model::{Bmc, BmcProblem, Machine};
 use muster_types::health::{
     self as api, BmcEvent, BmcEventLog, Locator, LocatorChange, MachineFirmware, MachineHealth,
 };
@@ -51,6 +51,9 @@ fn machine_with_bmc(
             BmcUse::Locate => rights.require(Verb::Power, &target)?,
         }
         match machine.bmc {
+            Some(_) if machine.driver().is_some() => {
+                Err(Problem::new(Code::NotFound, Bmc::ONLY_POWER))
+            }
             Some(_) => Ok(machine.clone()),
             None => Err(Problem::new(Code::NotFound, machine.lacks_bmc(state))),
         }

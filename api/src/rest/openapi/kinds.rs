@@ -72,6 +72,10 @@ fn read(kind: ObjectKind) -> Value {
             fields.retain(|_, field| field.get("writeOnly").is_none());
         }
     });
+    if let Some(bmc) = schema.pointer_mut("/properties/bmc") {
+        // Older clients need it, so it is shown even if it is empty.
+        require(bmc, "user");
+    }
     // A default is derived only for fields that are shown even if they have it.
     let fields = schema["properties"].as_object_mut().into_iter().flatten();
     let always: Vec<String> = fields

@@ -1,5 +1,6 @@
 //! Prepares objects for a write: asks for the rights, checks them as far as a node can, and encrypts their secrets.
 
+use muster_bmc_service::drivers;
 use muster_input::Draft;
 use muster_journal::webhooks;
 use muster_site::cluster_error::OrProblem as _;
@@ -127,6 +128,7 @@ pub fn faults(app: &App, rights: &Rights, objects: &[Object]) -> Vec<(usize, Pro
             certificates::check(cluster, object),
             oidc::check(object),
             webhooks::check(object),
+            drivers::validate(object),
         ];
         // A certificate that has expired since must not hold up the file that lists it.
         let is_new = |state: &State| {

@@ -1,6 +1,7 @@
 //! Stories about controllers: what they are sent, and what they are not.
 
 mod changes;
+mod drivers;
 mod emulators;
 mod health;
 mod load;

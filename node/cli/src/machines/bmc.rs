@@ -16,10 +16,12 @@ use crate::{Context, Error, confirm, files};
 /// What can be done with the BMC of a machine.
 #[derive(Debug, Subcommand)]
 pub enum BmcVerb {
-    /// Set the BMC of a machine, and try it.
+    /// Set the BMC or the power driver of a machine, and try it.
     ///
     /// It is stored even if it does not answer. By Redfish, the password goes only to a certificate that was accepted.
     Set(SetOptions),
+    /// Find out which features BMCs offer. This only reads.
+    Check(super::bmc_check::CheckOptions),
     /// Reach the serial console by SSH, for a BMC that has IPMI off.
     ///
     /// The password goes only to the host key that was accepted.
@@ -37,15 +39,22 @@ pub enum BmcVerb {
 pub struct SetOptions {
     /// Name, UUID, MAC or IP address of the machine.
     machine: String,
+    /// With --driver: the machine's outlet, VM or MAC.
+    #[arg(requires = "driver", conflicts_with = "address")]
+    id: Option<String>,
+    /// Use this power driver, because the machine has no BMC.
+    #[arg(long, value_name = "NAME", requires = "id")]
+    #[arg(conflicts_with_all = ["address", "user", "password_file", "protocol", "accept_certificate", "certificate"])]
+    driver: Option<String>,
     /// Where the BMC is: HOST[:PORT], https://HOST, ipmi://HOST, or its MAC if it has a lease.
-    #[arg(long, value_name = "URL|HOST")]
-    address: String,
+    #[arg(long, value_name = "URL|HOST", required_unless_present = "driver")]
+    address: Option<String>,
     /// Log in to the BMC as this user.
-    #[arg(long, value_name = "NAME")]
-    user: String,
+    #[arg(long, value_name = "NAME", required_unless_present = "driver")]
+    user: Option<String>,
     /// Read the password of this user from this file; `-` for standard input.
-    #[arg(long, value_name = "FILE")]
-    password_file: PathBuf,
+    #[arg(long, value_name = "FILE", required_unless_present = "driver")]
+    password_file: Option<PathBuf>,
     /// Talk to it by redfish or ipmi [default: Redfish if its certificate is accepted, else IPMI].
     #[arg(long, value_name = "NAME")]
     protocol: Option<BmcProtocol>,
@@ -71,6 +80,7 @@ fn digest(text: &str) -> Result<Sha256, muster_model::BadSha256> {
 pub async fn run(context: &Context, verb: BmcVerb) -> Result<(), Error> {
     match verb {
         BmcVerb::Set(options) => set(context, options).await,
+        BmcVerb::Check(options) => super::bmc_check::run(context, options).await,
         BmcVerb::Ssh(options) => super::bmc_ssh::run(context, options).await,
         BmcVerb::Unset { machine, mode } => {
             let call = Call::to(&PATCH_OBJECT, &["machines", &machine])
@@ -84,6 +94,8 @@ pub async fn run(context: &Context, verb: BmcVerb) -> Result<(), Error> {
 async fn set(context: &Context, options: SetOptions) -> Result<(), Error> {
     let SetOptions {
         machine,
+        id,
+        driver,
         address,
         user,
         password_file,
@@ -92,10 +104,13 @@ async fn set(context: &Context, options: SetOptions) -> Result<(), Error> {
         certificate,
         mode,
     } = options;
+    if let Some((id, driver)) = id.zip(driver) {
+        return super::bmc_driver::set(context, &machine, &id, &driver, mode).await;
+    }
     let mut bmc = NewBmc {
-        address,
-        user,
-        password: files::secret(&password_file)?,
+        address: address.unwrap_or_default(),
+        user: user.unwrap_or_default(),
+        password: files::secret(&password_file.unwrap_or_default())?,
         protocol,
         certificate,
         accept_certificate,

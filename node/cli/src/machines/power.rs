@@ -305,7 +305,7 @@ pub async fn confirm_off(context: &Context, machine: &str, many: &Many) -> Resul
     }
 }
 
-async fn ask(context: &Context, machine: &str, fresh: bool) -> Result<Power, ClientError> {
+pub async fn ask(context: &Context, machine: &str, fresh: bool) -> Result<Power, ClientError> {
     let call = Call::to(&GET_POWER, &[machine])
         .with(&PowerQuery { fresh })
         .newer();

@@ -2,11 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use muster_input::secrets::hidden_text;
 use muster_model::{HIDDEN, Object, ObjectKind};
 use serde_json::{Map, Value, json};
 
 /// Fields that a file must have beside the key, even with their default.
-const REQUIRED: [&str; 2] = ["contents", "cidr"];
+const REQUIRED: [&str; 3] = ["contents", "cidr", "protocol"];
 
 /// An object as a file has it.
 pub struct Document {
@@ -35,6 +36,9 @@ impl Documents {
                 drop_defaults(kind, &mut fields, blank);
             }
             let mut secrets = take_secrets(&mut fields, secure);
+            if kind == ObjectKind::PowerDriver {
+                secrets.extend(take_driver_secrets(&mut fields));
+            }
             if !secrets.is_empty() {
                 secrets.insert("kind".to_owned(), kind.singular().into());
                 secrets.insert("name".to_owned(), object.key().into());
@@ -79,6 +83,16 @@ fn take_secrets(fields: &mut Map<String, Value>, secure: &BTreeSet<String>) -> M
         }
     }
     secrets
+}
+
+/// The same for the secret of a power driver, and its URLs that have a token in them.
+fn take_driver_secrets(fields: &mut Map<String, Value>) -> Map<String, Value> {
+    let has_token = |value: &Value| value.as_str().is_some_and(|text| hidden_text(text) != text);
+    fields
+        .iter_mut()
+        .filter(|(name, value)| *name == "secret" || has_token(value))
+        .map(|(name, value)| (name.clone(), std::mem::replace(value, HIDDEN.into())))
+        .collect()
 }
 
 /// Replaces some values of a map with a placeholder, and returns them.

@@ -39,6 +39,13 @@ pub fn outline(document: &Value) -> Value {
     for (name, schema) in members(&document["components"]["schemas"]) {
         let mut fields = BTreeMap::new();
         describe(document, schema, "", &mut fields);
+        // A write with a driver may leave it out. Clients that always send it still work.
+        if let Some(user) = fields
+            .get_mut(".bmc.user")
+            .filter(|_| name.ends_with("Write"))
+        {
+            user.insert("required".into());
+        }
         outline.insert(name.clone(), json!(fields));
     }
     json!({"body": outline})

@@ -159,8 +159,8 @@ impl Rule {
             && self.is_about(ObjectKind::Subnet.into())
     }
 
-    /// Rules that were written before there were power, tasks, pools and IPv6 subnets must not gain them, unless they
-    /// allow everything.
+    /// Rules that were written before there were power, tasks, pools, IPv6 subnets and drivers must not gain them,
+    /// unless they allow everything.
     fn grants(&self, verb: Verb, scope: Scope) -> bool {
         let must_be_named = matches!(
             scope,
@@ -171,14 +171,16 @@ impl Rule {
                     | ObjectKind::Subnet6
             )
         );
+        let is_driver = scope == ObjectKind::PowerDriver.into();
+        let is_named =
+            |own: Verb| own == Verb::Admin || self.kinds.iter().any(|word| scope.is_called(word));
         let is_meant = |own: Verb| match verb {
             Verb::Power | Verb::Run | Verb::Console | Verb::Firmware => {
                 own == verb || self.kinds.iter().any(|it| it == "*")
             }
             Verb::Claim => scope == Scope::POOLS,
-            Verb::Write | Verb::Delete if must_be_named => {
-                own == Verb::Admin || self.kinds.iter().any(|it| scope.is_called(it))
-            }
+            Verb::Write | Verb::Delete if must_be_named => is_named(own),
+            Verb::Use | Verb::Write | Verb::Delete if is_driver => is_named(own),
             _ => true,
         };
         self.verbs
@@ -250,6 +252,7 @@ impl Rule {
             )) => Feature::Jobs.is_in(schema),
             Some(Scope::POOLS) => Feature::Pools.is_in(schema),
             Some(Scope::Objects(ObjectKind::Subnet6)) => Feature::Ipv6.is_in(schema),
+            Some(Scope::Objects(ObjectKind::PowerDriver)) => Feature::PowerDrivers.is_in(schema),
             other => other.is_some() || word == "*",
         };
         for word in self.kinds.iter().filter(|word| !is_known(word)) {

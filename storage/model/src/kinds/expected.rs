@@ -77,10 +77,11 @@ impl Kind for Expected {
         self.profiles
             .iter()
             .map(|it| Reference::needed(ObjectKind::Profile, it))
+            .chain(Reference::to_driver(self.bmc.as_deref()))
     }
 
     fn secret(&mut self) -> Option<SecretField<'_>> {
-        self.bmc.as_deref_mut().map(SecretField::of_bmc)
+        self.bmc.as_deref_mut().and_then(SecretField::of_bmc)
     }
 
     fn sealed(&self) -> Vec<(&str, &Sealed)> {

@@ -90,6 +90,16 @@ impl Machine {
         )
     }
 
+    /// The name of its power driver, if it has one in place of a BMC.
+    pub fn driver(&self) -> Option<&str> {
+        self.bmc.as_ref()?.driver.as_deref()
+    }
+
+    /// Whether it has a BMC, and not only a power driver.
+    pub fn has_real_bmc(&self) -> bool {
+        self.bmc.is_some() && self.driver().is_none()
+    }
+
     pub(super) fn bmc_example() -> Value {
         serde_json::json!({"address": "10.77.1.50", "user": "root", "password": "seven-green-herons"})
     }
@@ -158,6 +168,7 @@ impl Kind for Machine {
         bootenv
             .into_iter()
             .chain(profiles)
+            .chain(Reference::to_driver(self.bmc.as_deref()))
             .chain(Reference::to_loaders(&self.loaders))
     }
 
@@ -176,7 +187,7 @@ impl Kind for Machine {
     }
 
     fn secret(&mut self) -> Option<SecretField<'_>> {
-        self.bmc.as_deref_mut().map(SecretField::of_bmc)
+        self.bmc.as_deref_mut().and_then(SecretField::of_bmc)
     }
 
     fn sealed(&self) -> Vec<(&str, &Sealed)> {

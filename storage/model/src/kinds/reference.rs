@@ -4,7 +4,7 @@ use std::borrow::Cow;
 use std::fmt;
 
 use super::{Bootenv, ObjectKind, Role};
-use crate::values::{Loaders, Platform};
+use crate::values::{Bmc, Loaders, Platform};
 
 /// Another object, as an object names it.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -48,6 +48,11 @@ impl<'a> Reference<'a> {
             is_needed,
             ..Self::needed(ObjectKind::Bootenv, name)
         })
+    }
+
+    /// The power driver of a machine, if it has one.
+    pub fn to_driver(bmc: Option<&'a Bmc>) -> Option<Self> {
+        Some(Self::needed(ObjectKind::PowerDriver, bmc?.driver.as_ref()?))
     }
 
     /// Roles, unless they are built in.

@@ -49,13 +49,14 @@ impl<'a> SecretField<'a> {
         self.name.replace('.', " ")
     }
 
-    pub(super) fn of_bmc(bmc: &'a mut Bmc) -> Self {
-        Self {
+    /// A machine with a driver has no password. One that is sent all the same stays hidden until it is refused.
+    pub(super) fn of_bmc(bmc: &'a mut Bmc) -> Option<Self> {
+        (bmc.driver.is_none() || bmc.password.is_some()).then_some(Self {
             name: "bmc.password",
             belongs_to: &["bmc.address", "bmc.certificate", "bmc.ssh"],
             plain: &mut bmc.password,
             sealed: &mut bmc.password_sealed,
-        }
+        })
     }
 
     pub(super) fn sealed_in_bmc(bmc: Option<&Bmc>) -> Option<(&str, &Sealed)> {

@@ -5,6 +5,8 @@
 //! reset gets one turn.
 
 mod changes;
+mod cleanup;
+mod drivers;
 mod health;
 mod identity;
 mod table;
@@ -21,9 +23,11 @@ use crate::command::{Claimant, Effect, PowerCommand, Rejection};
 use crate::event::{Action, Subject};
 use crate::rules::{check_name, invalid};
 use crate::{
-    Alert, AlertKind, Batch, BmcChange, BmcIdentity, Ended, Feature, Machine, NodeId, Power,
-    PowerAction, PowerOrder, PowerPhase, PowerStep, Reading, Turn,
+    Alert, AlertKind, Batch, Bmc, BmcChange, BmcIdentity, Ended, Feature, Machine, NodeId, Power,
+    PowerAction, PowerOrder, PowerPhase, PowerStep, Reading, Timestamp, Turn,
 };
+
+const BMC_IN_USE: &str = "another node or another power action is using the BMC";
 
 /// Why a cluster that was restored does not act.
 pub const PAUSED: &str = "this cluster was restored, and acts on no machine yet; make sure that the old cluster is \
@@ -130,6 +134,12 @@ impl State {
                 batch,
             } => self.request_change(context, *machine, change, batch.as_ref())?,
             PowerCommand::Note { by, note } => self.note_bmc_change(context, by, note)?,
+            PowerCommand::TakeForCleanup { by, step } => {
+                self.take_cleanup_turn(context, by, *step)?
+            }
+            PowerCommand::EndCleanup { by, failure } => {
+                self.end_cleanup(context, by, failure.as_deref())?
+            }
             PowerCommand::ConfirmFlashEnded { machine } => {
                 self.confirm_flash_ended(context, *machine)?
             }
@@ -150,7 +160,18 @@ impl State {
                 "must be on, off, shutdown, cycle, reset or netboot",
             ));
         }
+        if action == PowerAction::Netboot && self.boots_by_virtual_media(uuid) {
+            return self.order_change(context, uuid, BmcChange::VirtualMedia, batch);
+        }
         self.place_order(context, uuid, new_order(context, action), batch)
+    }
+
+    /// Whether every netboot of a machine is by virtual media.
+    pub fn boots_by_virtual_media(&self, machine: Uuid) -> bool {
+        let bmc = self
+            .machine_with_uuid(machine)
+            .and_then(|machine| machine.bmc.as_ref());
+        bmc.is_some_and(|bmc| bmc.virtual_media)
     }
 
     fn place_order(
@@ -161,7 +182,7 @@ impl State {
         batch: Option<&Batch>,
     ) -> Result<(), Rejection> {
         let machine = self.named_machine(uuid)?;
-        let (name, known) = (&machine.name, self.power_or_blank(uuid));
+        let (name, mut known) = (&machine.name, self.power_or_blank(uuid));
         if let Some(batch) = batch {
             check_name("batch", &batch.name)?;
             if !(1..=Batch::AT_ONCE_MAX).contains(&batch.at_once) {
@@ -176,8 +197,12 @@ impl State {
         }
         self.check_unlocked(machine)?;
         self.check_no_flash(uuid)?;
-        if let Some(shared) = self.foreign_controller(machine) {
-            return Err(Rejection::Conflict(format!("machine `{name}`: {shared}")));
+        let unfit = match order.change {
+            Some(_) => machine.driver().map(|_| Bmc::ONLY_POWER.to_owned()),
+            None => self.driver_refusal(machine, order.action),
+        };
+        if let Some(why) = unfit.or_else(|| self.foreign_controller(machine)) {
+            return Err(Rejection::Conflict(format!("machine `{name}`: {why}")));
         }
         // Nobody has asked for an eject, so it gives way.
         let open = known
@@ -195,11 +220,12 @@ impl State {
                 let install = self
                     .active_install(uuid)
                     .filter(|_| order.action == PowerAction::Netboot);
-                let order = PowerOrder {
+                let mut order = PowerOrder {
                     batch: batch.cloned(),
                     install: install.map(|it| (it.order, 1)),
                     ..order
                 };
+                cleanup::hand_over_start(&mut known, &mut order);
                 if self.supports(Feature::AuditedTransitions) {
                     self.abandon_power(context, uuid, "another power action has replaced it");
                 }
@@ -224,14 +250,9 @@ impl State {
     ) -> Result<(Power, PowerOrder), Rejection> {
         let power = self.power_or_blank(by.machine);
         let order = power.order.clone().filter(|it| it.order == by.order);
-        let is_anothers = power
-            .turn
-            .is_some_and(|it| Some(it.id) != by.turn && it.is_kept(context.at));
         match order {
-            Some(order) if !is_anothers => Ok((power, order)),
-            _ => Err(Rejection::Conflict(
-                "another node or another power action is using the BMC".to_owned(),
-            )),
+            Some(order) if !is_turn_of_other(&power, by, context.at) => Ok((power, order)),
+            _ => Err(Rejection::Conflict(BMC_IN_USE.to_owned())),
         }
     }
 
@@ -273,6 +294,9 @@ impl State {
         }
         power.may_flash |= order.action == PowerAction::Firmware;
         power.has_media |= order.change.as_deref() == Some(&BmcChange::VirtualMedia);
+        order.has_powered_off |= self.supports(Feature::PowerCleanup)
+            && matches!(step, PowerStep::Off | PowerStep::Shutdown)
+            && !order.action.ends_off();
         (order.phase, order.step) = (PowerPhase::Running, Some(step));
         power.turn = Some(Turn {
             id: context.revision,
@@ -337,24 +361,36 @@ impl State {
                 why: why.clone(),
             }),
         );
+        self.plan_cleanup(&mut power);
         self.write_power(context, power);
         match phase {
             PowerPhase::Failed | PowerPhase::Unknown => {
-                let trouble = AlertKind::PowerFailed {
-                    machine,
-                    action,
-                    why,
-                };
-                self.changed(
-                    context,
-                    Action::Created,
-                    Subject::Alert(Alert { node, trouble }),
-                );
+                self.alert_power_failure(context, node, machine, action, why)
             }
             PowerPhase::Done if action == PowerAction::Netboot => self.await_boot(context, machine),
             _ => {}
         }
         self.follow_order(context, machine);
+    }
+
+    fn alert_power_failure(
+        &mut self,
+        context: Context<'_>,
+        node: NodeId,
+        machine: Uuid,
+        action: PowerAction,
+        why: String,
+    ) {
+        let trouble = AlertKind::PowerFailed {
+            machine,
+            action,
+            why,
+        };
+        self.changed(
+            context,
+            Action::Created,
+            Subject::Alert(Alert { node, trouble }),
+        );
     }
 
     /// Cancels the order of a machine, if it has an open one. A firmware update that was sent is followed to its end.
@@ -426,6 +462,8 @@ impl State {
             return;
         };
         let [before, after] = [old, new].map(|it| it?.bmc.as_deref());
+        let [old_place, new_place] =
+            [before, after].map(|bmc| bmc.map(|bmc| (&bmc.driver, &bmc.address)));
         match self.power(machine).cloned() {
             None if after.is_some() => self.put(
                 RowKey::Power(machine),
@@ -435,9 +473,7 @@ impl State {
                 self.forget_health(machine);
                 self.put(RowKey::Power(machine), None);
             }
-            Some(_) if after.map(|it| &it.address) != before.map(|it| &it.address) => {
-                self.forget_controller(context, machine)
-            }
+            Some(_) if old_place != new_place => self.forget_controller(context, machine),
             Some(known) if after != before => self.write_power(
                 context,
                 Power {
@@ -486,6 +522,7 @@ impl State {
         self.doubt_pools(context);
         for mut power in Vec::from_iter(self.powers().cloned()) {
             let machine = power.machine;
+            power.cleanup = None;
             power.order.iter_mut().for_each(|it| it.install = None);
             self.write_power(context, power);
             self.abandon_power(context, machine, "the cluster was restored");
@@ -541,6 +578,7 @@ impl State {
                 it.state,
                 it.problem.clone(),
                 it.may_flash,
+                it.cleanup.is_some(),
                 it.order.as_ref().map(|it| (it.order, it.phase)),
             )
         };
@@ -558,6 +596,12 @@ impl State {
     }
 }
 
+fn is_turn_of_other(power: &Power, by: &Claimant, now: Timestamp) -> bool {
+    power
+        .turn
+        .is_some_and(|turn| Some(turn.id) != by.turn && turn.is_kept(now))
+}
+
 fn new_order(context: Context<'_>, action: PowerAction) -> PowerOrder {
     PowerOrder {
         order: context.revision,
@@ -571,5 +615,7 @@ fn new_order(context: Context<'_>, action: PowerAction) -> PowerOrder {
         ended: None,
         change: None,
         task: None,
+        former_version: None,
+        has_powered_off: false,
     }
 }

@@ -11,20 +11,29 @@ use super::{BmcSsh, Mac, Sha256};
 use crate::command::Rejection;
 use crate::compat::kept_by_put;
 use crate::records::Sealed;
-use crate::rules::{invalid, is_host};
+use crate::rules::{check_name, invalid, is_host};
 
 /// The longest address, user or password, in bytes.
 const TEXT_MAX: usize = 255;
+
+/// What the id of a machine in a driver may have besides letters and digits.
+const ID_SEPARATORS: [char; 5] = ['-', '_', '.', ':', '/'];
 
 /// The BMC that powers a machine on and off.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Bmc {
-    /// Its host name, IP address or URL. Or its MAC, if it has a lease from this cluster.
+    /// Its host name, IP address or URL. Or its MAC, if it has a lease from this cluster. With a `driver`: the
+    /// machine's outlet, VM or MAC.
     #[schemars(extend("examples" = ["10.77.1.50"]))]
     pub address: String,
-    /// The user with which nodes log in.
-    #[schemars(extend("examples" = ["root"]))]
+    /// The power driver of a machine that has no BMC. It needs no `user` and no `password`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(extend("examples" = ["lab"]), transform = kept_by_put)]
+    pub driver: Option<String>,
+    /// The user with which nodes log in. It is empty only with a `driver`.
+    #[serde(default)]
+    #[schemars(skip_serializing_if = "String::is_empty", extend("examples" = ["root"]))]
     pub user: String,
     /// The password of this user. It is stored encrypted, and no answer shows it. A new address or certificate needs it
     /// again.
@@ -48,6 +57,14 @@ pub struct Bmc {
     #[schemars(extend("examples" = [{"vendor": "dell", "host_key": "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIGvtZgmKrbmPVWEL9xlz1s+HusWY/hX9ShygBXZvKnWG"}]))]
     #[schemars(transform = kept_by_put)]
     pub ssh: Option<Box<BmcSsh>>,
+    /// Boot by virtual media instead of PXE, also in claims, jobs and releases. This needs Redfish.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[schemars(extend("examples" = [true]), transform = kept_by_put)]
+    pub virtual_media: bool,
+    /// Do not poll it for its power state, health and firmware.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[schemars(extend("examples" = [true]), transform = kept_by_put)]
+    pub no_polling: bool,
 }
 
 impl fmt::Debug for Bmc {
@@ -165,8 +182,14 @@ fn host_and_port(text: &str) -> Option<(BmcHost, Option<u16>)> {
 }
 
 impl Bmc {
+    /// Why all else that a BMC does is refused.
+    pub const ONLY_POWER: &str = "this needs a BMC, and the machine has only a power driver";
+
     /// The parts of its address, with the protocol if that is said anywhere.
     pub fn place(&self) -> Result<BmcAddress, String> {
+        if self.driver.is_some() {
+            return Err(Self::ONLY_POWER.to_owned());
+        }
         let place: BmcAddress = self.address.parse()?;
         match (place.protocol, self.protocol) {
             (Some(one), Some(other)) if one != other => {
@@ -181,6 +204,18 @@ impl Bmc {
 
     /// The same text for all spellings of its address.
     pub fn key(&self) -> Option<String> {
+        if let Some(driver) = &self.driver {
+            // Services may take `03` for `3`, and `A/1` for `a-1`.
+            let parts = self
+                .address
+                .split(ID_SEPARATORS)
+                .filter(|part| !part.is_empty());
+            let parts = Vec::from_iter(parts.map(|part| part.trim_start_matches('0')));
+            return Some(format!(
+                "driver:{driver} {}",
+                parts.join("-").to_ascii_lowercase()
+            ));
+        }
         let place = self.place().ok()?;
         let host = match place.host {
             BmcHost::Name(name) => name,
@@ -196,8 +231,44 @@ impl Bmc {
         ))
     }
 
+    fn against_with_driver(&self, driver: &str) -> Vec<Rejection> {
+        let mut found = Vec::from_iter(check_name("bmc.driver", driver).err());
+        let id = &self.address;
+        // It becomes a part of a URL, in which it must not lead to another path.
+        let is_id = id.len() <= TEXT_MAX
+            && id.starts_with(|first: char| first.is_ascii_alphanumeric())
+            && id
+                .chars()
+                .all(|letter| letter.is_ascii_alphanumeric() || ID_SEPARATORS.contains(&letter))
+            && !id.contains("..");
+        if !is_id {
+            found.push(invalid("bmc.address", "must be an outlet, a VM or a MAC: letters and digits, with `-`, `_`, `.`, `:` or `/` between them"));
+        }
+        let only_of_bmcs = [
+            ("bmc.user", !self.user.is_empty()),
+            (
+                "bmc.password",
+                self.password.is_some() || self.password_sealed.is_some(),
+            ),
+            ("bmc.protocol", self.protocol.is_some()),
+            ("bmc.certificate", self.certificate.is_some()),
+            ("bmc.ssh", self.ssh.is_some()),
+            ("bmc.virtual_media", self.virtual_media),
+        ];
+        for (field, _) in only_of_bmcs.into_iter().filter(|(_, is_set)| *is_set) {
+            found.push(invalid(
+                field,
+                "is only for a BMC; set it or `bmc.driver` to null",
+            ));
+        }
+        found
+    }
+
     /// The reasons not to write it.
     pub fn against(&self) -> Vec<Rejection> {
+        if let Some(driver) = &self.driver {
+            return self.against_with_driver(driver);
+        }
         let texts = [
             ("bmc.address", Some(&self.address)),
             ("bmc.user", Some(&self.user)),

@@ -1,25 +1,23 @@
-//! Begins the orders that are due, takes the turns for their steps, and reports how they ended.
+//! Begins the orders and clean-ups that are due, and reports how the orders ended.
 
 use std::collections::HashMap;
-use std::net::SocketAddr;
 use std::time::Duration;
 
 use metrics::counter;
 use muster_bmc::Session;
-use muster_bmc::order::{Ending, Fence, Firmware, NoTurn, Notes};
+use muster_bmc::order::{Ending, Firmware};
 use muster_raft::Cluster;
 use muster_storage::command::{Claimant, PowerCommand};
-use muster_storage::model::{
-    BmcChange, BmcIdentity, ChangeNote, Machine, Power, PowerOrder, PowerState, PowerStep, Reading,
-    Step, Turn, iso_path,
-};
-use muster_storage::{NodeId, Revision, State, Timestamp};
+use muster_storage::model::{Machine, Power, PowerOrder, PowerState, Step};
+use muster_storage::{State, Timestamp};
 use tokio::task::JoinSet;
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::{Instant, sleep};
 use uuid::Uuid;
 
+use super::cleanups;
+use super::fence::{Quorum, RETRY_PAUSE, SUPERSEDED};
 use super::worker_limit::WorkerLimit;
-use crate::readings;
+use crate::{drivers, readings};
 
 const TICK: Duration = Duration::from_millis(200);
 
@@ -32,12 +30,6 @@ const FIRST_ANSWER: Duration = Duration::from_secs(1);
 
 /// For how long a machine of a batch keeps its place after it is on, because it draws most current then.
 const INRUSH: Duration = Duration::from_secs(3);
-
-/// The time between two looks whether an order that is being worked on has a successor.
-const SUPERSEDED: Duration = Duration::from_secs(2);
-
-/// How often, and with which pause, a report is proposed.
-const REPORTS: (u32, Duration) = (10, Duration::from_secs(1));
 
 pub async fn run(cluster: &Cluster, limit: &WorkerLimit) {
     let (mut tasks, mut begun) = (JoinSet::new(), HashMap::new());
@@ -56,6 +48,14 @@ pub async fn run(cluster: &Cluster, limit: &WorkerLimit) {
         for job in due {
             let machine = job.machine.uuid;
             let task = tasks.spawn(limit.clone().run(work(cluster.clone(), job)));
+            begun.insert(machine, (Instant::now(), task));
+        }
+        let room = WORKING_MAX.saturating_sub(begun.len());
+        for cleanup in cluster
+            .read(|state| cleanups::due(state, now, |machine| begun.contains_key(&machine), room))
+        {
+            let machine = cleanup.machine.uuid;
+            let task = tasks.spawn(limit.clone().run(cleanup.run(cluster.clone())));
             begun.insert(machine, (Instant::now(), task));
         }
     }
@@ -81,7 +81,9 @@ fn due(
         .partition(|(it, _)| age(it.machine).is_some());
     for (power, order) in begun.into_iter().chain(others) {
         let age = age(power.machine);
-        if age.is_some_and(|it| it >= FIRST_ANSWER) || power.turn.is_some_and(|it| it.is_kept(now))
+        if age.is_some_and(|it| it >= FIRST_ANSWER)
+            || power.due_cleanup().is_some()
+            || power.turn.is_some_and(|it| it.is_kept(now))
         {
             continue;
         }
@@ -130,29 +132,6 @@ fn firmware(state: &State, machine: &Machine) -> Firmware {
     by_loader.unwrap_or(by_hardware)
 }
 
-/// Where a BMC fetches the image or the ISO of an order. A virtual IP outlives this node, so it comes first.
-fn file_url(state: &State, node: NodeId, machine: Uuid, order: &PowerOrder) -> Option<String> {
-    let member = state.member(node)?;
-    let shared = state
-        .virtual_ips()
-        .into_iter()
-        .find(|network| network.contains(&member.address));
-    let address = shared.map_or(member.address, |network| network.addr());
-    // No query follows, because BMCs tell the type of a file by the end of its URL.
-    let path = match order.change.as_deref() {
-        Some(BmcChange::Firmware(update)) => match state.artifact(&update.artifact) {
-            Some(image) => format!("/sha256/{}/{}", image.sha256, update.artifact),
-            // The update gets no turn to be sent, but one that was sent must still be followed.
-            None => String::new(),
-        },
-        _ => iso_path(machine),
-    };
-    Some(format!(
-        "http://{}{path}",
-        SocketAddr::new(address, member.boot_port)
-    ))
-}
-
 /// Ends when a machine has a later order, or when this one is a change that has ended. The work on it may still wait for a
 /// busy BMC or a long task.
 async fn superseded(cluster: &Cluster, by: Claimant) {
@@ -169,125 +148,70 @@ async fn superseded(cluster: &Cluster, by: Claimant) {
     }
 }
 
-async fn work(
-    cluster: Cluster,
-    Job {
+async fn work(cluster: Cluster, job: Job) {
+    let Job { machine, order, .. } = &job;
+    let mut fence = Quorum::new(&cluster, machine.uuid, order.order);
+    let Some(ending) = carry_out(&cluster, &job, &mut fence).await else {
+        // The order is begun again when this task has ended.
+        return sleep(RETRY_PAUSE).await;
+    };
+    let reading = readings::of_ending(&cluster, machine, &ending);
+    let Ending {
+        phase, why, status, ..
+    } = ending;
+    if order.batch.is_some()
+        && fence.by.turn.is_some()
+        && status.is_some_and(|status| status.state == PowerState::On)
+    {
+        sleep(INRUSH).await;
+    }
+    tracing::info!(machine = machine.name, action = %order.action, outcome = %phase, why, "a power action has ended");
+    let is_accepted = fence
+        .report(PowerCommand::Report {
+            by: fence.by,
+            phase,
+            why,
+            reading,
+        })
+        .await;
+    counter!(super::ORDERS, "outcome" => phase.to_string()).increment(is_accepted.into());
+}
+
+async fn carry_out(cluster: &Cluster, job: &Job, fence: &mut Quorum<'_>) -> Option<Ending> {
+    let Job {
         machine,
         power,
         order,
         firmware,
-    }: Job,
-) {
-    let by = Claimant {
-        machine: machine.uuid,
-        order: order.order,
-        node: cluster.node_id(),
-        turn: None,
-    };
-    let mut fence = Quorum {
-        cluster: &cluster,
-        by,
-    };
-    let Some(url) = cluster.read(|state| file_url(state, by.node, by.machine, &order)) else {
-        // This node was removed from the cluster.
-        return;
-    };
-    let ending = match readings::target(&cluster, &machine) {
-        Ok(target) => {
-            let mut session = Session::new(target);
-            let ending = tokio::select! {
-                ending = Box::pin(session.carry_out(&mut fence, (&power, &order), firmware, &url)) => ending,
-                () = superseded(&cluster, by) => None,
-            };
-            session.close().await;
-            ending
-        }
-        Err(problem) => Some(Ending {
-            problem: Some(problem.clone()),
-            ..Ending::unstarted(&power, problem.detail)
-        }),
-    };
-    let Some(Ending {
-        phase,
-        why,
-        status,
-        problem,
-    }) = ending
-    else {
-        // The order is begun again when this task has ended.
-        return sleep(REPORTS.1).await;
-    };
-    let state = status.as_ref().map(|it| (it.state, cluster.now()));
-    if order.batch.is_some()
-        && fence.by.turn.is_some()
-        && state.is_some_and(|(it, _)| it == PowerState::On)
-    {
-        sleep(INRUSH).await;
-    }
-    let reading = (state.is_some() || problem.is_some()).then(|| Reading {
-        machine: machine.uuid,
-        address: machine.bmc.map(|it| it.address).unwrap_or_default(),
-        state,
-        identity: status
-            .map(|it| readings::identity_to_report(&cluster, by.machine, &it.identity))
-            .unwrap_or_default(),
-        problem,
-    });
-    tracing::info!(machine = machine.name, action = %order.action, outcome = %phase, why, "a power action has ended");
-    let report = PowerCommand::Report {
-        by: fence.by,
-        phase,
-        why,
-        reading,
-    };
-    for _ in 0..REPORTS.0 {
-        if let Ok(outcome) = cluster
-            .propose(cluster.own_proposal(report.clone().into()))
-            .await
-        {
-            counter!(super::ORDERS, "outcome" => phase.to_string())
-                .increment(outcome.result.is_ok().into());
-            return cluster.applied(outcome.revision).await;
-        }
-        sleep(REPORTS.1).await;
-    }
-}
-
-/// Takes turns by the log.
-struct Quorum<'a> {
-    cluster: &'a Cluster,
-    by: Claimant,
-}
-
-impl Fence for Quorum<'_> {
-    async fn take(&mut self, step: PowerStep, identity: &BmcIdentity) -> Result<(), NoTurn> {
-        let take = PowerCommand::Take {
-            by: self.by,
-            step,
-            identity: readings::identity_to_report(self.cluster, self.by.machine, identity),
+    } = job;
+    let by = fence.by;
+    if machine.driver().is_some() {
+        return tokio::select! {
+            ending = Box::pin(drivers::carry_out(cluster, machine, fence, (power, order))) => ending,
+            () = superseded(cluster, by) => None,
         };
-        self.by.turn = Some(self.commit(take).await?);
-        Ok(())
     }
-}
-
-impl Notes for Quorum<'_> {
-    async fn note(&mut self, note: ChangeNote) -> Result<(), NoTurn> {
-        self.commit(PowerCommand::Note { by: self.by, note })
-            .await
-            .map(drop)
-    }
-}
-
-impl Quorum<'_> {
-    async fn commit(&self, command: PowerCommand) -> Result<Revision, NoTurn> {
-        let proposed = self
-            .cluster
-            .propose(self.cluster.own_proposal(command.into()));
-        let Ok(Ok(outcome)) = timeout(Duration::from_secs(Turn::SEND_SECS), proposed).await else {
-            return Err(NoTurn::NotNow);
-        };
-        outcome.result?;
-        Ok(outcome.revision)
-    }
+    let target = match readings::target(cluster, machine) {
+        Ok(target) => target,
+        Err(problem) => {
+            return Some(Ending {
+                problem: Some(problem.clone()),
+                ..Ending::unstarted(power, problem.detail)
+            });
+        }
+    };
+    let source = super::source::find(
+        cluster,
+        target.host(),
+        machine.uuid,
+        order.change.as_deref(),
+    )
+    .await?;
+    let mut session = Session::new(target);
+    let ending = tokio::select! {
+        ending = Box::pin(session.carry_out(fence, (power, order), *firmware, &source)) => ending,
+        () = superseded(cluster, by) => None,
+    };
+    session.close().await;
+    ending
 }

@@ -46,7 +46,7 @@ pub async fn run(cluster: &Cluster, reader: &Arc<BmcReader>, limit: &WorkerLimit
     let mut firmware = FirmwarePolls::default();
     loop {
         sleep(TICK).await;
-        if !super::is_in_charge(cluster) {
+        if !super::is_in_charge(cluster) || cluster.read(|state| state.settings().no_bmc_polling) {
             (polls, all, firmware) = Default::default();
             continue;
         }
@@ -127,7 +127,8 @@ fn due(
         }
         if let Some(machine) = state
             .machine_with_uuid(power.machine)
-            .filter(|it| it.bmc.is_some())
+            .filter(|machine| machine.bmc.as_ref().is_some_and(|bmc| !bmc.no_polling))
+            .filter(|machine| !state.can_only_wake(machine))
         {
             polled.due = None;
             due.push((machine.clone(), polled.shortcuts.take()));

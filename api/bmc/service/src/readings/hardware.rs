@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use muster_bmc::Session;
+use muster_bmc::check::Report;
 use muster_bmc::hardware::LogEntry;
 use muster_bmc::order::Controller as _;
 use muster_raft::Cluster;
@@ -65,6 +66,9 @@ impl BmcReader {
         if let Some(obstacle) = cluster.read(|state| obstacle(state, machine)) {
             return Err(obstacle);
         }
+        if machine.driver().is_some() {
+            return Err(failed(Bmc::ONLY_POWER));
+        }
         // A usual reading comes first, because it records a refused login.
         let mut shortcuts = None;
         let reading = self.read(cluster, machine, &mut shortcuts).await;
@@ -125,11 +129,24 @@ impl CheckedSession {
         events
     }
 
-    /// See [`Session::bios`].
-    pub async fn bios(mut self) -> Result<BiosSettings, BmcProblem> {
-        let settings = within(self.end, self.session.bios()).await;
+    /// The BIOS settings that are in effect, and the pending ones if the BMC shows them.
+    pub async fn bios(mut self) -> Result<(BiosSettings, BiosSettings), BmcProblem> {
+        let present = within(self.end, self.session.bios()).await;
+        let pending = match present {
+            Ok(_) => within(self.end, self.session.pending_bios())
+                .await
+                .unwrap_or_default(),
+            Err(_) => BiosSettings::new(),
+        };
         self.session.close().await;
-        settings
+        Ok((present?, pending))
+    }
+
+    /// See [`Session::check`].
+    pub async fn check(mut self) -> Result<Report, BmcProblem> {
+        let report = within(self.end, async { Ok(Box::pin(self.session.check()).await) }).await;
+        self.session.close().await;
+        report
     }
 
     /// See [`Session::set_locator`].

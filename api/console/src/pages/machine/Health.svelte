@@ -16,7 +16,7 @@
 
   const { machine }: { machine: Machine } = $props();
   const key = $derived(machine.name);
-  const hasBmc = $derived(Boolean(machine.bmc));
+  const hasBmc = $derived(Boolean(machine.bmc) && !machine.bmc?.driver);
   const storedHealth = query(() => hasBmc && key && (() => read('/machines/{key}/health', { $: key })), {
     on: ['alert'],
   });

@@ -69,7 +69,7 @@
     <Said text="{install.why ?? ''}." />
     {#if report.value?.body && report.value.at >= install.ordered_at}<pre class="why">{report.value.body}</pre>{/if}
   </Notice>
-  {#if machine.bmc && (session.may('console', 'machines', machine) || session.may('console', 'pools'))}<LastScreen
+  {#if machine.bmc && !machine.bmc.driver && (session.may('console', 'machines', machine) || session.may('console', 'pools'))}<LastScreen
       uuid={machine.uuid}
     />{/if}
 {:else if state === 'suspended' && install}

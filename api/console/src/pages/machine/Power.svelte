@@ -17,6 +17,8 @@
   const { machine, on }: { machine: Machine; on: () => string[] } = $props();
   const uuid = $derived(machine.uuid);
   const hasController = $derived(Boolean(machine.bmc));
+  const driver = $derived(machine.bmc?.driver);
+  const source = $derived(driver ? 'driver' : 'BMC');
   // Whether it has booted since its order changes with a step, and not with an event of its power.
   const stored = query(() => hasController && uuid && (() => read('/machines/{key}/power', { $: uuid })), {
     on: () => on(),
@@ -65,7 +67,7 @@
       <dd class="row">
         <span>
           {capital(power?.state ?? 'unknown')}
-          {#if power?.seen_at}<span class="muted">as its BMC said <Ago time={power.seen_at} /></span>{/if}
+          {#if power?.seen_at}<span class="muted">as its {source} said <Ago time={power.seen_at} /></span>{/if}
         </span>
         {#if session.offers('power', 'machines', machine)}
           <button class="quiet" disabled={isAsking} onclick={ask}>{isAsking ? 'Asking…' : 'Ask it now'}</button>
@@ -82,10 +84,11 @@
           {#if booted === false}<p class="muted">It has not yet asked a node what to boot.</p>{/if}
         </dd>
       {/if}
-      <dt>BMC</dt>
+      <dt>{capital(source)}</dt>
       <dd>
-        <span class="mono">{machine.bmc?.address}</span> <span class="muted">as {machine.bmc?.user}</span>
-        {#if mayName}<button class="quiet" onclick={() => (isNaming = true)}>Edit BMC…</button>{/if}
+        <span class="mono">{machine.bmc?.address}</span>
+        <span class="muted">{driver ? `at ${driver}` : `as ${machine.bmc?.user}`}</span>
+        {#if mayName && !driver}<button class="quiet" onclick={() => (isNaming = true)}>Edit BMC…</button>{/if}
       </dd>
       {#if power?.serial}<dt>Serial</dt>
         <dd class="mono">{power.serial}</dd>{/if}
@@ -94,7 +97,7 @@
   {/if}
 </section>
 
-{#if hasController && session.offers('firmware', 'machines', machine)}
+{#if hasController && !driver && session.offers('firmware', 'machines', machine)}
   {#key uuid}<Bios {machine} />{/key}
 {/if}
 

@@ -15,7 +15,7 @@ pub fn of_pruned(state: &State, now: Timestamp, deleted: &[(ObjectKind, String)]
     let end = state.end_of_grace(now);
     let warning = |name: &String| {
         let machine = state.get::<Machine>(name)?;
-        let secrets = match (machine.bmc.is_some(), !machine.sealed.is_empty()) {
+        let secrets = match (machine.has_real_bmc(), !machine.sealed.is_empty()) {
             (true, true) => "BMC password and secure params are",
             (true, false) => "BMC password is",
             (false, true) => "secure params are",

@@ -29,7 +29,7 @@ impl<'a> Known<'a> {
             for serial in BTreeSet::from_iter(serials.map(|it| it.to_uppercase())) {
                 by_serial.entry(serial).or_default().push(machine);
             }
-            if let Some(bmc) = &machine.bmc {
+            if let Some(bmc) = machine.bmc.as_ref().filter(|bmc| bmc.driver.is_none()) {
                 by_controller.insert(bmc.address.as_str(), machine);
             }
         }

@@ -166,7 +166,10 @@ fn said(mut fields: Value) -> Value {
 
 impl Row {
     fn new(known: Option<Machine>, entry: Entry, request: &Import) -> Self {
-        let stored = known.as_ref().and_then(|it| it.bmc.as_deref());
+        let stored = known
+            .as_ref()
+            .and_then(|machine| machine.bmc.as_deref())
+            .filter(|bmc| bmc.driver.is_none());
         let address = entry.bmc.place().or_else(|| {
             Some(
                 stored
@@ -191,7 +194,7 @@ impl Row {
                 user,
                 password,
                 password_sealed: None,
-                ssh: None,
+                ..Bmc::default()
             })
         });
         Self {
@@ -486,6 +489,7 @@ impl Row {
             .as_deref()
             .zip(self.expected_password.as_deref());
         let bmc = login.map(|(bmc, password)| said(readings::patch(bmc, Some(password))));
+        let bmc = bmc.or_else(|| machine.driver().map(|_| json!(machine.bmc)));
         said(json!({
             "uuid": machine.uuid,
             "bootenv": waits.then_some(DISCOVERY),

@@ -29,6 +29,7 @@ impl Check<'_> {
                 format!("role `{}` has permissions that you lack", role.name)
             }
             Object::Provider(_) => "a provider decides who gets in".to_owned(),
+            Object::PowerDriver(_) => "a driver decides which URLs the nodes call".to_owned(),
             Object::DiscoveryRule(_) => {
                 "a rule gives the secrets of its profiles to machines that nobody knows".to_owned()
             }

@@ -82,6 +82,9 @@ impl Check<'_> {
                 || old.is_none() && machine.bmc.is_some())
         {
             rights.require_by_rule(Verb::Power, &after)?;
+            // Also if it had the driver before, because another id is another outlet.
+            Reference::to_driver(machine.bmc.as_deref())
+                .map_or(Ok(()), |driver| self.names(&driver))?;
         }
         if let Object::Expected(expected) = new {
             self.put(&Object::Machine(expected.machine()), PutMode::Create)?;

@@ -51,7 +51,10 @@ impl Check<'_> {
             && old.and_then(|it| place_of(it.bmc.as_deref()?)).as_ref() != Some(&place)
             && self.is_foreign_controller(&place.host, Some(place.rest.as_str()))
         {
-            return Some(format!("the BMC {}", bmc.address));
+            return Some(match &bmc.driver {
+                Some(driver) => format!("the id `{}` of driver `{driver}`", bmc.address),
+                None => format!("the BMC {}", bmc.address),
+            });
         }
         // The writer would decide which address that controller gets.
         new.macs

@@ -55,7 +55,7 @@ impl State {
     /// Begins the grace period of a machine that is being deleted.
     pub(in crate::state) fn keep_deleted(&mut self, context: Context<'_>, machine: &Machine) {
         let has_row = self.lifecycles.present.contains_key(&machine.uuid);
-        let has_secrets = !machine.sealed.is_empty() || machine.bmc.is_some();
+        let has_secrets = !machine.sealed.is_empty() || machine.has_real_bmc();
         if !self.supports(Feature::Lifecycle) || !(has_row || has_secrets) {
             return;
         }
@@ -71,7 +71,7 @@ impl State {
             macs: stripped.macs,
             labels: machine.labels.clone(),
             sealed: stripped.sealed,
-            bmc: stripped.bmc,
+            bmc: stripped.bmc.filter(|_| machine.has_real_bmc()),
         };
         self.put(RowKey::Lifecycle(machine.uuid), None);
         if has_secrets {

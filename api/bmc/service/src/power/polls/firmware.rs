@@ -83,7 +83,8 @@ impl FirmwarePolls {
         {
             return None;
         }
-        Some((state.machine_with_uuid(machine)?.clone(), order))
+        let machine = state.machine_with_uuid(machine)?;
+        machine.has_real_bmc().then(|| (machine.clone(), order))
     }
 
     /// Collects the finished readings, and writes them from time to time. A failed write is repeated.

@@ -1,19 +1,36 @@
-//! Which addresses a webhook may have. Who writes one must not reach what trusts the node's own host: services on
-//! loopback, and the metadata service of a cloud.
+//! Which addresses a webhook or a power driver may have. Who writes one must not reach what trusts the node's own host:
+//! services on loopback, and the metadata service of a cloud.
 
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 
 use reqwest::Url;
 use reqwest::dns::{Addrs, Name, Resolve, Resolving};
 
-/// Reads the URL of a webhook. An address in it is checked here, a name by [`Guarded`].
+use crate::outbound;
+
+/// The start of a client that calls no forbidden address. Give it only URLs from [`url`].
+pub async fn client(
+    has_tls: bool,
+    ca_pem: Option<String>,
+) -> Result<reqwest::ClientBuilder, String> {
+    let tls = match has_tls {
+        true => outbound::load_tls(ca_pem).await?,
+        false => outbound::unused_tls()?,
+    };
+    // A redirect or a proxy would lead around the guard.
+    Ok(outbound::http_without_redirects(tls)
+        .dns_resolver(Guarded)
+        .no_proxy())
+}
+
+/// Reads a URL. An address in it is checked here, a name by the [`client`].
 pub fn url(text: &str) -> Result<Url, String> {
     let url = Url::parse(text).ok().filter(|it| {
         matches!(it.scheme(), "http" | "https") && !text.contains(char::is_whitespace)
     });
     let url = url.ok_or("must be a URL that begins with https:// or http://")?;
     if !url.username().is_empty() || url.password().is_some() {
-        return Err("must not contain a user or a password, because it is not kept secret; check the signature instead".to_owned());
+        return Err("must not contain a user or a password, because it is not kept secret; use `secret` instead".to_owned());
     }
     if let Ok(address) = url
         .host_str()
@@ -26,7 +43,8 @@ pub fn url(text: &str) -> Result<Url, String> {
     Ok(url)
 }
 
-fn check(address: IpAddr) -> Result<(), String> {
+/// Says why an address is not called.
+pub fn check(address: IpAddr) -> Result<(), String> {
     forbidden(address).map_or(Ok(()), |sort| {
         Err(format!("{address} is {sort} address, which Muster does not call; use the receiver's address on the network"))
     })
@@ -59,7 +77,7 @@ fn forbidden(address: IpAddr) -> Option<&'static str> {
 
 /// Resolves names to addresses that may be called. The client connects to these very addresses, so a name cannot
 /// change between the check and the call.
-pub struct Guarded;
+struct Guarded;
 
 impl Resolve for Guarded {
     fn resolve(&self, name: Name) -> Resolving {

@@ -1,0 +1,169 @@
+//! Requests to the service of a driver. No message has a URL in it, because its path may be a credential.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use muster_bmc::order::{Permit, Unsent};
+use muster_client::{guard, outbound};
+use muster_raft::Cluster;
+use muster_site::prepare::open_secret;
+use muster_storage::model::{BmcCause, BmcProblem, DriverProtocol, Object, PowerDriver};
+use parking_lot::Mutex;
+use reqwest::header::{ACCEPT, AUTHORIZATION};
+use reqwest::{Client, Method, RequestBuilder, StatusCode, Url};
+use tower::BoxError;
+use tower::util::MapResultLayer;
+
+use crate::problem::failed;
+
+/// How long a connection, and a whole request, may take.
+const CONNECT_WAIT: Duration = Duration::from_secs(5);
+const ANSWER_WAIT: Duration = Duration::from_secs(20);
+
+/// The most bytes of an answer. Proxmox VE lists some thousand VMs in it.
+const ANSWER_MAX: usize = 2 << 20;
+
+pub struct Http {
+    client: Client,
+    /// With its secret in plain text.
+    driver: PowerDriver,
+    /// The permit of the step that is being sent.
+    permit: Arc<Mutex<Option<Permit>>>,
+}
+
+pub struct Answer {
+    pub status: StatusCode,
+    pub body: Vec<u8>,
+}
+
+impl Http {
+    pub async fn open(cluster: &Cluster, driver: &PowerDriver) -> Result<Self, BmcProblem> {
+        let mut driver = driver.clone();
+        if driver.secret_sealed.is_some() {
+            let secret = open_secret(cluster, &Object::PowerDriver(Box::new(driver.clone())));
+            driver.secret = Some(secret.map_err(|problem| failed(problem.detail))?);
+        }
+        let has_tls = driver.urls().any(|(_, url)| !url.starts_with("http://"));
+        let permit = Arc::new(Mutex::new(None));
+        let current = Arc::clone(&permit);
+        let client = guard::client(has_tls, driver.ca.clone())
+            .await
+            .map_err(failed)?
+            .connector_layer(MapResultLayer::new(move |connected| {
+                in_time(connected, *current.lock())
+            }))
+            .connect_timeout(CONNECT_WAIT)
+            .timeout(ANSWER_WAIT)
+            .retry(reqwest::retry::never())
+            .build()
+            .map_err(|error| failed(outbound::cause(&error)))?;
+        Ok(Self {
+            client,
+            driver,
+            permit,
+        })
+    }
+
+    /// A request with the login of the driver.
+    pub fn request(&self, method: Method, url: Url) -> RequestBuilder {
+        let request = self
+            .client
+            .request(method, url)
+            .header(ACCEPT, "application/json");
+        match (&self.driver.user, &self.driver.secret) {
+            (Some(token), Some(secret)) if self.driver.protocol == DriverProtocol::Proxmox => {
+                request.header(AUTHORIZATION, format!("PVEAPIToken={token}={secret}"))
+            }
+            (Some(user), password) => request.basic_auth(user, password.as_ref()),
+            (None, Some(token)) => request.bearer_auth(token),
+            (None, None) => request,
+        }
+    }
+
+    /// The body of a successful answer to a request that changes nothing.
+    pub async fn read(&self, request: RequestBuilder) -> Result<Vec<u8>, BmcProblem> {
+        let answer = exchange(request).await.map_err(|error| BmcProblem {
+            cause: BmcCause::Unreachable,
+            detail: self.unanswered(error),
+        })?;
+        if !answer.status.is_success() {
+            return Err(failed(self.refused(answer.status)));
+        }
+        if answer.body.len() > ANSWER_MAX {
+            return Err(failed(format!(
+                "driver `{}` answers with more than {} MiB",
+                self.driver.name,
+                ANSWER_MAX >> 20
+            )));
+        }
+        Ok(answer.body)
+    }
+
+    /// Sends a step, once, and only while its permit holds.
+    pub async fn send(&self, request: RequestBuilder, permit: Permit) -> Result<Answer, Unsent> {
+        if !permit.holds() {
+            return Err(Unsent::Late);
+        }
+        *self.permit.lock() = Some(permit);
+        let answer = exchange(request).await;
+        *self.permit.lock() = None;
+        answer.map_err(|error| match error.is_connect() {
+            true => Unsent::TurnedAway(self.unanswered(error)),
+            false => Unsent::Silent(self.unanswered(error)),
+        })
+    }
+
+    /// The body of the answer to a step, if the step was accepted.
+    pub fn accepted(&self, Answer { status, body }: Answer) -> Result<Vec<u8>, Unsent> {
+        match status.as_u16() {
+            200..300 => Ok(body),
+            429 | 503 => Err(Unsent::Busy(self.refused(status))),
+            500.. => Err(Unsent::Error(self.refused(status))),
+            _ => Err(Unsent::Refused(failed(self.refused(status)))),
+        }
+    }
+
+    fn refused(&self, status: StatusCode) -> String {
+        let advice = match status.as_u16() {
+            _ if status.is_redirection() => "redirects are not followed, so correct its URL",
+            403 if self.driver.protocol == DriverProtocol::Proxmox => {
+                "its token needs VM.Audit and VM.PowerMgmt on the VM"
+            }
+            401 | 403 => "check its `user` and `secret`",
+            404 => "check its URL, and the machine's `bmc.address`",
+            _ => "see the log of its service",
+        };
+        format!("driver `{}` answers {status}; {advice}", self.driver.name)
+    }
+
+    fn unanswered(&self, error: reqwest::Error) -> String {
+        format!(
+            "driver `{}` does not answer: {}",
+            self.driver.name,
+            outbound::cause(&error.without_url())
+        )
+    }
+}
+
+/// Drops a connection that has taken longer than the permit of its step.
+fn in_time<T>(connected: Result<T, BoxError>, permit: Option<Permit>) -> Result<T, BoxError> {
+    match permit.is_none_or(Permit::holds) {
+        true => connected,
+        false => Err("the connection took too long".into()),
+    }
+}
+
+/// Stops reading when the body is longer than [`ANSWER_MAX`].
+async fn exchange(request: RequestBuilder) -> reqwest::Result<Answer> {
+    let mut response = request.send().await?;
+    let mut body = Vec::new();
+    while body.len() <= ANSWER_MAX
+        && let Some(chunk) = response.chunk().await?
+    {
+        body.extend_from_slice(&chunk);
+    }
+    Ok(Answer {
+        status: response.status(),
+        body,
+    })
+}

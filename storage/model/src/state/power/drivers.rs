@@ -1,0 +1,46 @@
+//! What a machine may ask of its power driver.
+
+use crate::state::table::State;
+use crate::{DriverProtocol, Mac, Machine, PowerAction, PowerDriver};
+
+impl State {
+    /// The power driver of a machine and its id there, or why it cannot use them. None if it names no driver.
+    pub fn driver_of<'a>(
+        &'a self,
+        machine: &'a Machine,
+    ) -> Option<Result<(&'a PowerDriver, &'a str), String>> {
+        let (name, id) = (machine.driver()?, &machine.bmc.as_ref()?.address);
+        let is_own_mac = || {
+            id.parse::<Mac>()
+                .is_ok_and(|mac| machine.macs.contains(&mac))
+        };
+        Some(match self.get::<PowerDriver>(name) {
+            None => Err(format!(
+                "driver `{name}` does not exist; see `muster drivers list`"
+            )),
+            Some(driver) if !driver.ids.is_empty() && !driver.ids.contains(id) => Err(format!(
+                "`{id}` is not among the `ids` of driver `{name}`; correct `bmc.address`"
+            )),
+            Some(driver) if driver.protocol == DriverProtocol::Wol && !is_own_mac() => Err(
+                "for Wake-on-LAN, `bmc.address` must be one of the machine's own MACs".to_owned(),
+            ),
+            Some(driver) => Ok((driver, id)),
+        })
+    }
+
+    /// Why the driver of a machine cannot do an action. None if it can, or if the machine names no driver.
+    pub fn driver_refusal(&self, machine: &Machine, action: PowerAction) -> Option<String> {
+        match self.driver_of(machine)? {
+            Ok((driver, _)) => driver.protocol.refusal(action).map(str::to_owned),
+            Err(why) => Some(why),
+        }
+    }
+
+    /// Whether a machine can be powered on, but neither powered off nor asked for its state.
+    pub fn can_only_wake(&self, machine: &Machine) -> bool {
+        let driver = machine
+            .driver()
+            .and_then(|name| self.get::<PowerDriver>(name));
+        driver.is_some_and(|driver| driver.protocol == DriverProtocol::Wol)
+    }
+}
