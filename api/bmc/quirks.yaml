@@ -1,22 +1,6 @@
 # What some Redfish controllers need. All entries that fit a controller count.
 #
-#   vendor   the start of `Vendor` of the service root, of `Manufacturer` of the system, or of a key of their `Oem`
-#   model    a part of `Model` of the system
-#   source   where the quirk is described
-#
-#   boot_mode            whether a request for a network boot leaves out BIOS or UEFI (`omit`), or names it (`firmware`)
-#   busy                 words of errors after which a request is sent again
-#   serial               the property that has the serial, if it is not `SerialNumber`
-#   settings             the path of the settings object, if the controller does not name it
-#   reset_by_cycle_secs  a reset hangs the machine, so it is switched off for this long instead
-#   staged               words by which a task says that it waits for a restart of the machine
-#   post_state           the vendor's property for the POST: its `path`, and its values `running` and `finished`
-#   cd_drive             a part of the path of the virtual drives that take a URL
-#   cd_target            the boot target of the virtual CD, if the system offers it; otherwise `Cd`
-#   event_logs           ids of hardware event logs, the best first; `SEL` and `EventLog` are tried after them
-#   spare_firmware       lower-case words in the id or the name of firmware that does not run
-#   part_health          the object of the system that has the health of its parts: its `path`, the `suffix` of members
-#                        that are plain words, and the members to `skip`
+# docs/reference/bmc-quirks.md describes the keys, and how a site overrides them.
 #
 # What many vendors need is done for all: the order of attempts with ETags, the settings object, paths with and without
 # a slash at the end, sessions, redirects, pages, and reading the state after every answer. Also:
@@ -89,3 +73,65 @@
   source: NVIDIA/libredfish, tests/mockups
   event_logs: [EventLog]
   spare_firmware: [golden]
+- vendor: Dell
+  source: dell/iDRAC-Redfish-Scripting, its scripts for updates and for the job queue, and issue 266
+  needs_reset: [server reboot pending]
+  jobs: /redfish/v1/JobService/Jobs
+  bios_job: [BIOS.Setup]
+  delete_job: /redfish/v1/Managers/iDRAC.Embedded.1/Oem/Dell/DellJobService/Actions/DellJobService.DeleteJobQueue
+- vendor: Dell
+  source: NVIDIA/libredfish, tests/mockups; an id has the version before the separator
+  id_separator: "__"
+  bmc_firmware: [idrac.embedded, integrated dell remote access, integrated remote access]
+- vendor: Dell
+  source: NVIDIA/libredfish, tests/mockups; `SerialConsole` is disabled and empty
+  unlisted_console: true
+- vendor: Dell
+  source: dell/iDRAC-Redfish-Scripting, issues 90 and 324; the target `Cd` can mean a physical drive
+  cd_drive: VirtualMedia/1
+  cd_boot:
+    paths: [/Attributes, /Oem/Dell/DellAttributes/iDRAC.Embedded.1]
+    attributes: {ServerBoot.1.BootOnce: Enabled, ServerBoot.1.FirstBootDevice: VCD-DVD}
+    except_versions: ["6.", "7."]
+- vendor: Hp
+  source: HewlettPackard/python-ilorest-library, issue 57; older iLOs make no task
+  update_state: {path: /Oem/Hpe/State, result: /Oem/Hpe/Result, idle: Idle, completed: Complete, failed: Error}
+  bmc_firmware: [ilo]
+- vendor: Lenovo
+  source: NVIDIA/libredfish, tests/mockups; it reports no boot progress
+  bios_update_needs_restart: true
+- vendor: Supermicro
+  source: supermicro/redfish, its examples; NVIDIA/libredfish, supermicro.rs and tests/mockups
+  bios_update_needs_restart: true
+  prefer_upload: true
+  upload:
+    bios:
+      Targets: [$bios]
+      "@Redfish.OperationApplyTime": Immediate
+      Oem: {Supermicro: {BIOS: {PreserveSMBIOS: true}}}
+    bmc:
+      Targets: [$manager]
+      "@Redfish.OperationApplyTime": Immediate
+      Oem: {Supermicro: {BMC: {PreserveCfg: true, PreserveSdr: true, PreserveSsl: true}}}
+    other: {Targets: [$component], "@Redfish.OperationApplyTime": Immediate}
+  chassis_health: false
+- vendor: Ami
+  source: NVIDIA/libredfish, tests/mockups; it comes before Nvidia, because a DGX fits both
+  bios_update_needs_restart: true
+  bmc_firmware: [hostbmc]
+  media_switch: /Oem/Ami/VirtualMedia/RMediaStatus
+  chassis_health: false
+- vendor: Nvidia
+  source: NVIDIA/libredfish, tests/mockups; a GB200 is `OK` although it has critical chassis
+  bmc_firmware: [fw_bmc]
+  upload:
+    bmc: {"@Redfish.OperationApplyTime": Immediate}
+  chassis_health: true
+- vendor: OpenBMC
+  source: openbmc/bmcweb, systems.hpp and update_service.hpp; its health is constant, and its SimpleUpdate does not work
+  chassis_health: true
+  prefer_upload: true
+  upload:
+    bios: {Targets: [$component]}
+    bmc: {Targets: [$manager], "@Redfish.OperationApplyTime": Immediate}
+    other: {Targets: [$component]}

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use muster_bmc::Source;
 use muster_bmc::order::{Fence, Firmware, NoTurn, Notes, Patience, carry_out, update_firmware};
 use muster_raft::Cluster;
 use muster_storage::command::{Claimant, PowerCommand, PutMode};
@@ -231,7 +232,11 @@ impl Orders {
                     .step
                     .take_if(|_| fence.mutant == Some(Mutant::FlashAgain));
                 // The version stands for the URL of its image.
-                let image = (update, update.version.as_str());
+                let source = Source {
+                    url: update.version.clone(),
+                    file: None,
+                };
+                let image = (update, &source);
                 update_firmware(&mut session, &mut fence, (power, &order), image, PATIENCE).await
             }
             _ => carry_out(&mut session, &mut fence, (power, order), Firmware::Uefi).await,
@@ -294,6 +299,10 @@ struct Quorum<'a> {
 
 impl Notes for Quorum<'_> {
     async fn note(&mut self, note: ChangeNote) -> Result<(), NoTurn> {
+        // The stored seeds of mutants do not depend on this note.
+        if self.mutant.is_some() && matches!(note, ChangeNote::FormerVersion(_)) {
+            return Ok(());
+        }
         let outcome = propose(self.cluster, PowerCommand::Note { by: self.by, note }).await;
         outcome.ok_or(NoTurn::NotNow)?.result?;
         Ok(())

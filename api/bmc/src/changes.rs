@@ -1,38 +1,75 @@
 //! What a [`Session`] can do only by Redfish: BIOS settings, firmware updates and virtual media.
 
+use std::path::PathBuf;
+
 use muster_model::{
-    BiosSettings, BmcCause, BmcProblem, Power, PowerAction, PowerOrder, PowerPhase,
+    BiosSettings, BmcCause, BmcProblem, Cleanup, Power, PowerAction, PowerOrder, PowerPhase,
 };
 
-use crate::order::{Configurable as _, Ending, Firmware, Notes, carry_out, configure};
+use crate::order::{
+    Ending, Fence, Firmware, Notes, carry_out, clean_up, configure, power_on_again,
+};
 use crate::{Driver, Session, problem};
 
 /// Why a change cannot be made by IPMI.
 pub const NEEDS_REDFISH: &str = "this needs Redfish, but the BMC is used by IPMI; run `muster machines bmc set` with an https:// address";
 
+/// Where a firmware image or an ISO comes from.
+#[derive(Clone, Debug, Default)]
+pub struct Source {
+    /// Where the BMC fetches it, by HTTP or HTTPS. The last segment is the name of the file.
+    pub url: String,
+    /// The image on the disk of this node, for an upload.
+    pub file: Option<PathBuf>,
+}
+
 impl Session {
     /// The BIOS settings that are in effect, without passwords. Read the status first.
     pub async fn bios(&mut self) -> Result<BiosSettings, BmcProblem> {
         match &mut self.0 {
-            Driver::Redfish(redfish) => redfish.bios().await,
+            Driver::Redfish(redfish) => Ok(redfish.read_bios().await?.present),
             Driver::Ipmi(_) => Err(problem(BmcCause::Answer, NEEDS_REDFISH)),
         }
     }
 
-    /// As [`carry_out`], for every kind of order. `url` is where the BMC finds its image or its ISO.
+    /// The BIOS settings that the next restart will change, without passwords. Read the status first.
+    pub async fn pending_bios(&mut self) -> Result<BiosSettings, BmcProblem> {
+        match &mut self.0 {
+            Driver::Redfish(redfish) => redfish.read_pending_bios().await,
+            Driver::Ipmi(_) => Err(problem(BmcCause::Answer, NEEDS_REDFISH)),
+        }
+    }
+
+    /// Undoes what a failed or cancelled action has left behind. None if this node did not get a turn.
+    pub async fn clean_up(
+        &mut self,
+        fence: &mut impl Fence,
+        power: &Power,
+        cleanup: &Cleanup,
+        source: &Source,
+    ) -> Option<Ending> {
+        match &mut self.0 {
+            Driver::Redfish(redfish) => {
+                clean_up(&mut **redfish, fence, power, cleanup, source).await
+            }
+            Driver::Ipmi(_) => power_on_again(self, fence, power, cleanup).await,
+        }
+    }
+
+    /// As [`carry_out`], for every kind of order.
     pub async fn carry_out(
         &mut self,
         fence: &mut impl Notes,
         (power, order): (&Power, &PowerOrder),
         firmware: Firmware,
-        url: &str,
+        source: &Source,
     ) -> Option<Ending> {
         if order.change.is_none() && order.action != PowerAction::Eject {
             return carry_out(self, fence, (power, order), firmware).await;
         }
         match &mut self.0 {
             Driver::Redfish(redfish) => {
-                configure(&mut **redfish, fence, (power, order), firmware, url).await
+                configure(&mut **redfish, fence, (power, order), firmware, source).await
             }
             Driver::Ipmi(_) => Some(Ending::unstarted(power, NEEDS_REDFISH.to_owned())),
         }

@@ -29,10 +29,10 @@ pub(crate) fn main_component(id: &str, version: &str) -> FirmwareVersion {
 }
 
 impl Session {
-    /// The health that came with the last status. It takes no request.
-    pub fn health(&self) -> Option<HealthReport> {
-        match &self.0 {
-            Driver::Redfish(redfish) => redfish.health(),
+    /// The health that came with the last status. It takes requests only where the chassis must be read too.
+    pub async fn health(&mut self) -> Option<HealthReport> {
+        match &mut self.0 {
+            Driver::Redfish(redfish) => redfish.health().await,
             Driver::Ipmi(ipmi) => ipmi.health.clone(),
         }
     }

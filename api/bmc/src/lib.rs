@@ -4,6 +4,7 @@
 //! sends. A [`Session`] is the [`order::Controller`] of a real machine.
 
 mod changes;
+pub mod check;
 pub mod hardware;
 mod ipmi;
 pub mod order;
@@ -15,10 +16,12 @@ use std::time::Duration;
 use muster_model::{
     Bmc, BmcCause, BmcHost, BmcIdentity, BmcProblem, BmcProtocol, Mac, Power, PowerStep, Sha256,
 };
+use serde_json::Value;
 
-pub use changes::NEEDS_REDFISH;
+pub use changes::{NEEDS_REDFISH, Source};
 pub use ipmi::sol::Sol;
 use order::{Controller, Fence, Firmware, NotSet, Permit, Status, Unsent};
+pub use redfish::quirks::check_quirks;
 
 /// How long the lookup of a name, and a connection, may take.
 const CONNECT: Duration = Duration::from_secs(5);
@@ -63,6 +66,7 @@ pub struct Target {
     recorded_serial: Option<String>,
     shortcuts: Shortcuts,
     answer_max: usize,
+    site_quirks: Vec<Value>,
 }
 
 impl Target {
@@ -94,6 +98,7 @@ impl Target {
             login: Login::Untried,
             recorded_serial: None,
             answer_max: ANSWER_MAX,
+            site_quirks: Vec::new(),
             shortcuts: Shortcuts {
                 system: place.system,
                 needs_session: false,
@@ -128,6 +133,11 @@ impl Target {
             _ if power.state.is_some() => Login::Worked,
             _ => Login::Untried,
         };
+    }
+
+    /// Sets the quirks of the site, which come before the built-in ones. See [`check_quirks`].
+    pub fn set_site_quirks(&mut self, entries: &[Value]) {
+        self.site_quirks = entries.to_vec();
     }
 
     /// Adds what an earlier reading has found out. A system that the address names stays.

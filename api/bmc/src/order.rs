@@ -1,9 +1,15 @@
 //! Carries out one order to switch a machine. Only the state that the controller says afterwards counts: a success
 //! proves nothing, and an error disproves nothing. What passes is waited for.
 
+mod bios;
 mod changes;
+mod cleanup;
 mod controller;
+mod flasher;
+mod media;
+mod progress;
 mod shutdown;
+mod tasks;
 mod update;
 
 use std::time::Duration;
@@ -13,11 +19,14 @@ use muster_model::{
 };
 use tokio::time::{Instant, sleep};
 
-pub(crate) use changes::{Configurable, Setting, configure};
-pub use controller::{
-    Controller, Fence, Firmware, NoTurn, NotSet, Notes, Permit, Status, TaskState, Unsent,
-};
-pub use update::{BootProgress, BootStage, Flasher, Patience, update_firmware};
+pub(crate) use changes::{Bios, Configurable, Setting, configure};
+pub(crate) use cleanup::clean_up;
+pub use cleanup::power_on_again;
+pub(crate) use controller::Turns;
+pub use controller::{Controller, Fence, Firmware, NoTurn, NotSet, Notes, Permit, Status, Unsent};
+pub use flasher::{BootProgress, BootStage, Component, ComponentKind, Flasher, Patience};
+pub use tasks::TaskState;
+pub use update::update_firmware;
 
 /// How long a machine may take to reach a state.
 const SETTLE: Duration = Duration::from_secs(60);
@@ -120,6 +129,8 @@ struct Work<'a, C, F> {
     power: Power,
     /// Whether a step may have been sent before this work began.
     is_resumed: bool,
+    /// Where the BMC reports the progress of a change.
+    task: Option<String>,
     status: Option<Status>,
 }
 
@@ -130,6 +141,7 @@ impl<'a, C: Controller, F: Fence> Work<'a, C, F> {
             fence,
             power: power.clone(),
             is_resumed: order.step.is_some(),
+            task: order.task.clone(),
             status: None,
         }
     }

@@ -1,40 +1,46 @@
 //! Redfish (DMTF DSP0266): finds the system of a controller, reads it and switches it.
 
+mod actions;
 mod bios;
 mod boot;
+mod check;
 mod client;
+mod components;
 mod events;
 mod hardware;
+mod health;
 mod link;
 mod locator;
 mod macs;
 mod media;
-mod quirks;
+mod messages;
+mod payload;
+pub mod quirks;
+mod recording;
+mod registry;
+mod tasks;
 mod update;
 mod writes;
 
 use std::time::Duration;
 
-use http::{Method, Request, StatusCode, Uri};
-use http_body_util::Full;
+use http::{Method, Request, Uri};
 use muster_model::{
     BmcCause, BmcIdentity, BmcProblem, Mac, PowerState, PowerStep, Sha256, printable, real_serial,
     real_uuid,
 };
 use serde_json::{Value, json};
-use tokio::time::{Instant, sleep};
+use tokio::time::Instant;
 
-use crate::order::{Controller, Fence, Firmware, NotSet, Permit, Status, Unsent};
+use crate::order::{Controller, Fence, Firmware, NotSet, Permit, Status, Turns, Unsent};
 use crate::{Shortcuts, Target, problem};
 use client::{Change, Client};
-use link::{Answer, Link};
+use link::{Answer, Link, Timeouts};
+use payload::Payload;
 use quirks::Quirks;
 
 const ROOT: &str = "/redfish/v1/";
 const RESET: &str = "#ComputerSystem.Reset";
-
-/// For how long the task of a step is followed, and the pause before each look. Then only the power state counts.
-const TASK: (Duration, Duration) = (Duration::from_secs(10), Duration::from_secs(1));
 
 pub struct Redfish {
     client: Client,
@@ -46,13 +52,15 @@ pub struct Redfish {
     offered: Option<Vec<Value>>,
     /// Whether the last change was answered with 401.
     was_turned_away: bool,
+    /// The state that the update service had before an update, and when that was read.
+    former_update_state: Option<(Value, Instant)>,
 }
 
 /// The certificate of a Redfish service. Its root needs no login.
 pub async fn probe(target: &Target) -> Result<Sha256, BmcProblem> {
-    let mut link = Link::open(target).await?;
+    let mut link = Link::open(target, Timeouts::USUAL).await?;
     let request = request(target, Method::GET, ROOT)
-        .body(Full::default())
+        .body(Payload::text(String::new()))
         .map_err(nonsense)?;
     let answer = link
         .ask(request)
@@ -118,11 +126,24 @@ fn links(list: &Value) -> Vec<String> {
     }
 }
 
-/// The values that a resource of the type `ActionInfo` allows for `ResetType`.
-fn reset_types(info: &Value) -> Option<&Vec<Value>> {
-    let parameters = info["Parameters"].as_array()?;
-    let parameter = parameters.iter().find(|it| it["Name"] == "ResetType")?;
-    parameter["AllowableValues"].as_array()
+/// The items of a list. Any other value has none.
+fn items(list: &Value) -> &[Value] {
+    list.as_array().map_or(&[], Vec::as_slice)
+}
+
+/// Whether a value is a list that has this word.
+fn lists(list: &Value, word: &str) -> bool {
+    items(list).iter().any(|item| item == word)
+}
+
+/// The baseboards of accelerators are listed as systems, but belong to the machine.
+fn is_accelerator(path: &str) -> bool {
+    path.contains("/HGX_")
+}
+
+/// The problem of a BMC that does not offer something.
+fn unsupported(why: impl Into<String>) -> BmcProblem {
+    problem(BmcCause::Answer, why)
 }
 
 impl Redfish {
@@ -133,6 +154,7 @@ impl Redfish {
             system: Value::Null,
             offered: None,
             was_turned_away: false,
+            former_update_state: None,
         }
     }
 
@@ -152,8 +174,28 @@ impl Redfish {
     }
 
     async fn quirks(&mut self) -> Result<Quirks, BmcProblem> {
-        let root = self.root().await?;
-        Ok(Quirks::of(&root, &self.system))
+        self.root().await?;
+        Ok(self.known_quirks())
+    }
+
+    /// The quirks by what has been read so far.
+    fn known_quirks(&self) -> Quirks {
+        Quirks::of(&self.client.target.site_quirks, &self.root, &self.system)
+    }
+
+    /// The quirks by the system alone. Most polls do not read the service root.
+    fn system_quirks(&self) -> Quirks {
+        Quirks::of(&self.client.target.site_quirks, &Value::Null, &self.system)
+    }
+
+    /// A text of the BMC that may be stored and shown.
+    fn masked(&self, text: &str) -> String {
+        link::masked(text, std::slice::from_ref(&self.client.target.password))
+    }
+
+    fn is_off(&self) -> bool {
+        let state = self.system["PowerState"].as_str();
+        state.is_some_and(|state| state.eq_ignore_ascii_case("off"))
     }
 
     /// The path of the system that can be switched.
@@ -166,7 +208,7 @@ impl Redfish {
         let mut paths = self.client.members(Some(list)).await?;
         if paths.len() > 1 {
             // The baseboards of accelerators can be reset too, but they do not boot.
-            paths.retain(|path| !path.contains("/HGX_"));
+            paths.retain(|path| !is_accelerator(path));
             for path in std::mem::take(&mut paths) {
                 let system = self.client.content(Some(path.clone())).await?;
                 if system["Actions"].get(RESET).is_some() {
@@ -194,7 +236,7 @@ impl Redfish {
         // The root is read only where it is needed, so that a poll is one request.
         let quirks = match maker.trim().is_empty() {
             true => self.quirks().await?,
-            false => Quirks::of(&Value::Null, &self.system),
+            false => self.system_quirks(),
         };
         let read = |name: &str| self.system[name].as_str().and_then(real_serial);
         let usual = read("SerialNumber");
@@ -207,28 +249,16 @@ impl Redfish {
 
     /// Finds out which kinds of reset the system offers. That can change with its state.
     async fn read_offered(&mut self) -> Result<(), BmcProblem> {
-        let action = &self.system["Actions"][RESET];
-        let inline = action["ResetType@Redfish.AllowableValues"].as_array();
-        let info = action["@Redfish.ActionInfo"].as_str().and_then(path_of);
-        self.offered = inline.filter(|it| !it.is_empty()).cloned();
-        if self.offered.is_some() {
-            return Ok(());
+        let mut action = actions::Action::of(&self.system, RESET);
+        if action.allowed("ResetType").is_none() {
+            action.read_info(&mut self.client).await?;
         }
-        match self.client.content(info).await {
-            Ok(info) => self.offered = reset_types(&info).filter(|it| !it.is_empty()).cloned(),
-            Err(problem)
-                if problem.cause == BmcCause::Unreachable || self.client.busy_for.is_some() =>
-            {
-                return Err(problem);
-            }
-            // The usual words may work all the same.
-            Err(_) => {}
-        }
+        self.offered = action.allowed("ResetType").map(<[_]>::to_vec);
         Ok(())
     }
 
     /// The word of a step that the controller takes.
-    fn reset_type(&self, step: PowerStep) -> Option<&'static str> {
+    fn reset_type(&self, step: PowerStep) -> Result<&'static str, BmcProblem> {
         let words: &[&str] = match step {
             PowerStep::On => &["On", "ForceOn"],
             PowerStep::Off => &["ForceOff"],
@@ -241,6 +271,23 @@ impl Redfish {
             .iter()
             .copied()
             .find(|word| offered.is_none_or(|all| all.contains(&json!(word))))
+            .ok_or_else(|| {
+                let needed = match step {
+                    PowerStep::Shutdown => "GracefulShutdown",
+                    _ => "ForceOff, and On or ForceOn",
+                };
+                let offered = printable(&json!(offered).to_string());
+                nonsense(format!("Muster needs {needed}, but it offers {offered}"))
+            })
+    }
+
+    /// Refuses a running machine that cannot be shut down.
+    async fn check_shutdown(&mut self) -> Result<(), BmcProblem> {
+        if self.is_off() {
+            return Ok(());
+        }
+        self.read_offered().await?;
+        self.reset_type(PowerStep::Shutdown).map(drop)
     }
 
     pub async fn macs(&mut self, serial: Option<&str>) -> Result<Vec<Mac>, BmcProblem> {
@@ -258,40 +305,10 @@ impl Redfish {
         self.read_macs().await
     }
 
-    /// Follows the task that a step has become (DSP0266 §12.2). Returns why it has failed, if it says so in time.
-    async fn failure_of_task(&mut self, accepted: &Answer) -> Option<String> {
-        if accepted.status != StatusCode::ACCEPTED {
-            return None;
-        }
-        let monitor = accepted.header("location").and_then(path_of);
-        let path = linked(&accepted.body).or(monitor)?;
-        let end = Instant::now() + TASK.0;
-        while Instant::now() < end {
-            sleep(TASK.1).await;
-            // The controller may have closed the connection. The next look opens another.
-            let Ok(answer) = self.client.ask(Method::GET, &path, None, None).await else {
-                continue;
-            };
-            let state = answer.body["TaskState"].as_str();
-            match answer.status.as_u16() {
-                _ if answer.has_failed_task() => return Some(answer.told()),
-                // In the end, a monitor gives the answer to the step itself.
-                400 | 409 | 500 => return Some(answer.told()),
-                202 => {}
-                200 if state.is_some_and(|it| it != "Completed") => {}
-                _ => return None,
-            }
-        }
-        None
-    }
-
     /// What the answer to a change means.
     fn judge(&mut self, answer: &Answer) -> Result<(), Unsent> {
         let status = answer.status.as_u16();
         let was_turned_away = std::mem::replace(&mut self.was_turned_away, status == 401);
-        let body = answer.body.to_string();
-        let busy_words = Quirks::of(&self.root, &self.system).busy;
-        let says_busy = busy_words.iter().any(|word| body.contains(word.as_str()));
         match status {
             200..300 if answer.has_failed_task() => Err(Unsent::Error(answer.told())),
             200..300 => Ok(()),
@@ -299,7 +316,7 @@ impl Redfish {
             401 if !was_turned_away => Err(Unsent::TurnedAway(answer.told())),
             401 | 403 => Err(Unsent::Refused(self.client.refusal(answer))),
             409 | 429 | 503 => Err(Unsent::Busy(answer.told())),
-            _ if says_busy => Err(Unsent::Busy(answer.told())),
+            _ if self.known_quirks().says_busy(&answer.body) => Err(Unsent::Busy(answer.told())),
             _ => Err(Unsent::Error(answer.told())),
         }
     }
@@ -350,7 +367,7 @@ impl Controller for Redfish {
     async fn reset_by_cycle(&mut self) -> Result<Option<Duration>, BmcProblem> {
         let quirks = self.quirks().await?;
         self.read_offered().await?;
-        let lacks_reset = self.reset_type(PowerStep::Reset).is_none().then_some(0);
+        let lacks_reset = self.reset_type(PowerStep::Reset).is_err().then_some(0);
         Ok(quirks
             .reset_by_cycle_secs
             .or(lacks_reset)
@@ -370,17 +387,10 @@ impl Controller for Redfish {
         let named = self.system["Actions"][RESET]["target"]
             .as_str()
             .and_then(path_of);
-        let Some((path, word)) = named.or(usual).zip(self.reset_type(step)) else {
-            let needed = match step {
-                PowerStep::Shutdown => "GracefulShutdown",
-                _ => "ForceOff, and On or ForceOn",
-            };
-            let why = format!(
-                "Muster needs {needed}, but it offers {}",
-                printable(&json!(self.offered).to_string())
-            );
-            return Err(Unsent::Refused(nonsense(why)));
-        };
+        let path = named
+            .or(usual)
+            .ok_or_else(|| Unsent::Refused(nonsense("it names no action for a reset")))?;
+        let word = self.reset_type(step).map_err(Unsent::Refused)?;
         let change = Change {
             method: Method::POST,
             path,
@@ -402,6 +412,11 @@ impl Controller for Redfish {
         fence: &mut impl Fence,
         identity: &BmcIdentity,
     ) -> Result<(), NotSet> {
-        self.set_next_boot("Pxe", firmware, fence, identity).await
+        let mut turns = Turns {
+            fence,
+            step: PowerStep::On,
+            identity,
+        };
+        self.set_next_boot("Pxe", firmware, &mut turns).await
     }
 }

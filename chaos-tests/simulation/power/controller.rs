@@ -5,9 +5,10 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use muster_bmc::Source;
 use muster_bmc::order::{
-    BootProgress, BootStage, Controller, Fence, Firmware, Flasher, NotSet, Permit, Status,
-    TaskState, Unsent,
+    BootProgress, BootStage, Component, ComponentKind, Controller, Fence, Firmware, Flasher,
+    NotSet, Permit, Status, TaskState, Unsent,
 };
 use muster_storage::command::Claimant;
 use muster_storage::model::{
@@ -223,9 +224,14 @@ pub struct Session {
 impl Flasher for Session {
     type Request = String;
 
-    async fn version(&mut self, _: &str) -> Result<Option<String>, BmcProblem> {
+    async fn component(&mut self, name: &str) -> Result<Option<Component>, BmcProblem> {
+        let with_version = |version| Component {
+            id: name.to_owned(),
+            kind: ComponentKind::Bios,
+            versions: [version].into(),
+        };
         if self.rack.is_flashing(self.by.machine) {
-            return Ok(Some("old".to_owned()));
+            return Ok(Some(with_version("old".to_owned())));
         }
         Ok(Some(self.rack.with(self.by.machine, |machine| {
             machine
@@ -233,12 +239,16 @@ impl Flasher for Session {
                 .entry(self.by.order)
                 .or_default()
                 .read_version = true;
-            machine.firmware.0.clone()
+            with_version(machine.firmware.0.clone())
         })))
     }
 
-    async fn prepare_flash(&mut self, url: &str) -> Result<String, BmcProblem> {
-        Ok(url.to_owned())
+    async fn prepare_flash(
+        &mut self,
+        _: &Component,
+        source: &Source,
+    ) -> Result<String, BmcProblem> {
+        Ok(source.url.clone())
     }
 
     async fn flash(&mut self, version: String, permit: Permit) -> Result<Option<String>, Unsent> {
@@ -261,7 +271,9 @@ impl Flasher for Session {
         }
     }
 
-    async fn task(&mut self, _: &str) -> Result<TaskState, BmcProblem> {
+    fn allow_one_login(&mut self) {}
+
+    async fn task(&mut self, _: &mut String) -> Result<TaskState, BmcProblem> {
         Ok(match self.rack.is_flashing(self.by.machine) {
             true if self.rack.is_in_post(self.by.machine) => TaskState::Completed,
             true => TaskState::Running,

@@ -51,6 +51,19 @@ impl Permit {
     }
 }
 
+/// The turns for a change that needs several requests.
+pub(crate) struct Turns<'a, F> {
+    pub fence: &'a mut F,
+    pub step: PowerStep,
+    pub identity: &'a BmcIdentity,
+}
+
+impl<F: Fence> Turns<'_, F> {
+    pub async fn take(&mut self) -> Result<Permit, NoTurn> {
+        Permit::take(&mut *self.fence, self.step, self.identity).await
+    }
+}
+
 /// Why a step is not known to be accepted.
 #[derive(Debug)]
 pub enum Unsent {
@@ -153,21 +166,6 @@ pub trait Fence: Send {
 pub trait Notes: Fence {
     /// Succeeds when a quorum has committed the note.
     fn note(&mut self, note: ChangeNote) -> impl Future<Output = Result<(), NoTurn>> + Send;
-}
-
-/// How far a long task of a BMC has come.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum TaskState {
-    /// It has not ended.
-    Running,
-    /// It waits for a restart of the machine.
-    Staged,
-    /// It has ended with success.
-    Completed,
-    /// It has ended with this message.
-    Failed(String),
-    /// The BMC does not say. Many forget their tasks when they restart.
-    Unknown,
 }
 
 /// Why a node has not got the turn.

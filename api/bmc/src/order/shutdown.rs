@@ -7,7 +7,7 @@ use muster_model::{PowerState, PowerStep};
 use super::{Controller, Fence, Stop, Unsent, Work, failed};
 
 /// How long an OS may take to shut down.
-const SHUTDOWN: Duration = Duration::from_secs(600);
+pub(super) const SHUTDOWN: Duration = Duration::from_secs(600);
 
 impl<C: Controller, F: Fence> Work<'_, C, F> {
     /// `last` is the step at which this node has found the order.

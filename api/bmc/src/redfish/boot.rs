@@ -1,12 +1,14 @@
 //! Asks for one boot from the network or a CD. Each request takes a turn of its own, so a slow controller loses none.
 
-use muster_model::{BmcIdentity, BmcProblem, PowerStep};
+use muster_model::BmcProblem;
 use serde_json::{Value, json};
 
+use super::client::Found;
 use super::quirks::{BootMode, Quirks};
-use super::{Redfish, linked};
-use crate::order::{Fence, Firmware, NotSet};
+use super::{Redfish, linked, lists};
+use crate::order::{Fence, Firmware, NotSet, Turns};
 
+pub const TARGETS: &str = "BootSourceOverrideTarget@Redfish.AllowableValues";
 const MODE: &str = "BootSourceOverrideMode";
 
 /// The changes that ask for it, in the order in which they are tried. `present` is `Boot` of the system.
@@ -35,41 +37,81 @@ fn wishes(quirks: &Quirks, present: &Value, target: &str, firmware: Firmware) ->
 }
 
 /// The target alone says nothing: it stays when an override is used up.
-fn boots_from(target: &str, resource: &Value) -> bool {
+pub fn boots_from(target: &str, resource: &Value) -> bool {
     let boot = &resource["Boot"];
     boot["BootSourceOverrideTarget"] == target && boot["BootSourceOverrideEnabled"] != "Disabled"
 }
 
 impl Redfish {
-    /// Tries the system, and then its settings object.
+    /// The boot target that stands for the virtual CD.
+    pub(super) fn cd_target(&self) -> String {
+        let special = self.known_quirks().cd_target;
+        special
+            .filter(|target| lists(&self.system["Boot"][TARGETS], target))
+            .unwrap_or_else(|| "Cd".to_owned())
+    }
+
+    /// Where the override means a physical drive: the vendor's resource for a boot from the virtual one, and its change.
+    pub(super) async fn vendor_cd_boot(&mut self) -> Result<Option<(Found, Value)>, BmcProblem> {
+        let Some(way) = self.quirks().await?.cd_boot else {
+            return Ok(None);
+        };
+        let manager = self.manager().await?;
+        let version = manager["FirmwareVersion"].as_str().unwrap_or_default();
+        let is_needed = !way
+            .except_versions
+            .iter()
+            .any(|start| version.starts_with(start));
+        let Some(base) = linked(&manager).filter(|_| is_needed) else {
+            return Ok(None);
+        };
+        for below in &way.paths {
+            let path = base.trim_end_matches('/').to_owned() + below;
+            if let Some(found) = self.client.find(&path).await? {
+                return Ok(Some((found, json!({"Attributes": way.attributes}))));
+            }
+        }
+        Ok(None)
+    }
+
+    pub(super) async fn boot_from_cd(
+        &mut self,
+        firmware: Firmware,
+        turns: &mut Turns<'_, impl Fence>,
+    ) -> Result<(), NotSet> {
+        match self.vendor_cd_boot().await? {
+            Some((resource, change)) => self.patch(&resource, &change, turns).await,
+            None => self.set_next_boot(&self.cd_target(), firmware, turns).await,
+        }
+    }
+
+    /// Where the override may be: in the system, or else in its settings object.
+    pub(super) async fn boot_places(&mut self) -> Result<Vec<String>, BmcProblem> {
+        let system = self.find_system().await?;
+        let named = linked(&self.system["@Redfish.Settings"]["SettingsObject"]);
+        let below = self.quirks().await?.settings;
+        let unnamed = below.map(|below| system.trim_end_matches('/').to_owned() + &below);
+        Ok([system].into_iter().chain(named.or(unnamed)).collect())
+    }
+
     pub(super) async fn set_next_boot(
         &mut self,
         target: &str,
         firmware: Firmware,
-        fence: &mut impl Fence,
-        identity: &BmcIdentity,
+        turns: &mut Turns<'_, impl Fence>,
     ) -> Result<(), NotSet> {
         let quirks = self.quirks().await?;
         let system = self.find_system().await?;
         let wishes = wishes(&quirks, &self.system["Boot"], target, firmware);
-        let named = linked(&self.system["@Redfish.Settings"]["SettingsObject"]);
-        let unnamed = quirks
-            .settings
-            .map(|it| system.trim_end_matches('/').to_owned() + &it);
-        let mut places = vec![system.clone()];
-        places.extend(named.or(unnamed));
         let mut failure = "the BMC has no setting for the next boot".to_owned();
-        for place in places {
+        for place in self.boot_places().await? {
             let Some(found) = self.client.find(&place).await? else {
                 continue;
             };
             for wish in &wishes {
-                match self
-                    .patch(&found, wish, PowerStep::On, &mut *fence, identity)
-                    .await
-                {
-                    Ok(_) if self.has_kept(target, &found.path, &system).await? => return Ok(()),
-                    Ok(_) => {
+                match self.patch(&found, wish, turns).await {
+                    Ok(()) if self.has_kept(target, &found.path, &system).await? => return Ok(()),
+                    Ok(()) => {
                         let source = if target == "Pxe" {
                             "the network"
                         } else {

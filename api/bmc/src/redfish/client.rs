@@ -8,14 +8,14 @@ use std::time::Duration;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use bytes::Bytes;
 use http::{Method, StatusCode};
-use http_body_util::Full;
 use muster_model::{BmcCause, BmcProblem, printable};
 use serde_json::{Value, json};
 use tokio::time::{sleep, timeout};
 
-use super::link::{Answer, Link};
+use super::link::{Answer, Link, Timeouts};
+use super::payload::{Payload, Upload};
+use super::recording::Recording;
 use super::{ROOT, linked, links, nonsense, path_of, request, unaccepted};
 use crate::order::{Permit, Unsent};
 use crate::{LOGIN_PAUSE, Login, Target, login_refused, problem};
@@ -45,6 +45,10 @@ pub struct Client {
     pub target: Target,
     /// See [`crate::order::Controller::busy_for`].
     pub busy_for: Option<Duration>,
+    /// Those of the next connection.
+    pub timeouts: Timeouts,
+    /// During a check: what has been read. Nothing is read twice then.
+    pub recording: Option<Recording>,
     /// Only ever one to the accepted certificate.
     link: Option<Link>,
     /// The token of the present session.
@@ -62,6 +66,7 @@ pub struct Client {
 }
 
 /// A resource, and the path at which it was found.
+#[derive(Clone)]
 pub struct Found {
     pub path: String,
     pub answer: Answer,
@@ -71,14 +76,27 @@ pub struct Found {
 pub struct Change {
     pub method: Method,
     pub path: String,
+    /// Null for none.
     pub body: Value,
     pub if_match: Option<String>,
     /// Whether it does no harm if it is done twice.
     pub is_repeatable: bool,
 }
 
+impl Change {
+    pub fn repeatable(method: Method, path: &str, body: Value) -> Self {
+        Self {
+            method,
+            path: path.to_owned(),
+            body,
+            if_match: None,
+            is_repeatable: true,
+        }
+    }
+}
+
 /// Where an answer redirects to.
-fn moved_to(answer: &Answer) -> Option<String> {
+pub fn moved_to(answer: &Answer) -> Option<String> {
     let location = answer.header("location").and_then(path_of);
     location.filter(|_| answer.status.is_redirection())
 }
@@ -116,6 +134,8 @@ impl Client {
         Self {
             target,
             busy_for: None,
+            timeouts: Timeouts::USUAL,
+            recording: None,
             link: None,
             token: None,
             sessions: Vec::new(),
@@ -129,7 +149,7 @@ impl Client {
     async fn connect(&mut self) -> Result<&mut Link, BmcProblem> {
         let link = match self.link.take() {
             Some(link) => link,
-            None => Link::open(&self.target).await?,
+            None => Link::open(&self.target, self.timeouts).await?,
         };
         let why = match self.target.certificate {
             Some(accepted) if accepted == link.certificate => return Ok(self.link.insert(link)),
@@ -153,16 +173,24 @@ impl Client {
         method: Method,
         path: &str,
         body: Option<&Value>,
+        mut headers: Vec<(&'static str, String)>,
+    ) -> Result<Answer, BmcProblem> {
+        headers.extend(body.map(|_| ("content-type", "application/json".to_owned())));
+        let body = Payload::text(body.map(Value::to_string).unwrap_or_default());
+        self.transfer(method, path, body, headers).await
+    }
+
+    async fn transfer(
+        &mut self,
+        method: Method,
+        path: &str,
+        body: Payload,
         headers: Vec<(&'static str, String)>,
     ) -> Result<Answer, BmcProblem> {
         let mut request = request(&self.target, method, path);
         for (name, value) in headers {
             request = request.header(name, value);
         }
-        if body.is_some() {
-            request = request.header("content-type", "application/json");
-        }
-        let body = Full::new(Bytes::from(body.map(Value::to_string).unwrap_or_default()));
         let request = request.body(body).map_err(nonsense)?;
         self.busy_for = None;
         let answer = self.connect().await?.ask(request).await;
@@ -226,6 +254,11 @@ impl Client {
             }
         }
         Ok(())
+    }
+
+    /// Lets the next request try a refused login, once.
+    pub fn allow_one_login(&mut self) {
+        (self.refusals, self.target.login) = (0, Login::Refused);
     }
 
     /// A password that was just refused is sent again only if it has worked before.
@@ -326,6 +359,21 @@ impl Client {
 
     /// Reads a resource. None if the controller does not have it.
     pub async fn find(&mut self, path: &str) -> Result<Option<Found>, BmcProblem> {
+        if let Some(known) = self
+            .recording
+            .as_ref()
+            .and_then(|recording| recording.get(path))
+        {
+            return Ok(Some(known.clone()));
+        }
+        let found = self.fetch(path).await?;
+        if let Some((recording, found)) = self.recording.as_mut().zip(found.as_ref()) {
+            recording.add(path, found)?;
+        }
+        Ok(found)
+    }
+
+    async fn fetch(&mut self, path: &str) -> Result<Option<Found>, BmcProblem> {
         let mut path = path.to_owned();
         let mut may_respell = !path.contains('?');
         let mut repeats = 0;
@@ -379,6 +427,19 @@ impl Client {
         Ok(found.map(|it| it.answer.body).unwrap_or_default())
     }
 
+    /// Whether the problem of the last request is that the BMC is away or busy.
+    pub fn is_away(&self, problem: &BmcProblem) -> bool {
+        problem.cause == BmcCause::Unreachable || self.busy_for.is_some()
+    }
+
+    /// As [`Client::content`], for a resource that Muster can do without. Null also if the BMC refuses it.
+    pub async fn optional(&mut self, path: Option<String>) -> Result<Value, BmcProblem> {
+        match self.content(path).await {
+            Err(problem) if !self.is_away(&problem) => Ok(Value::Null),
+            read => read,
+        }
+    }
+
     /// The paths of the members of a collection, from all its pages.
     pub async fn members(&mut self, mut page: Option<String>) -> Result<Vec<String>, BmcProblem> {
         let mut members = Vec::new();
@@ -412,7 +473,8 @@ impl Client {
         for _ in 0..REQUESTS_MAX {
             let path = self.moves.get(&change.path).unwrap_or(&change.path).clone();
             let (method, if_match) = (change.method.clone(), change.if_match.clone());
-            let answer = self.ask(method, &path, Some(&change.body), if_match).await;
+            let body = Some(&change.body).filter(|body| !body.is_null());
+            let answer = self.ask(method, &path, body, if_match).await;
             let answer = answer.map_err(|it| Unsent::Silent(it.detail))?;
             let was_not_done = match answer.status.as_u16() {
                 301 | 307 | 308 => true,
@@ -431,6 +493,25 @@ impl Client {
         Err(Unsent::TurnedAway(
             "the BMC has redirected the request".to_owned(),
         ))
+    }
+
+    /// Starts an upload after [`Client::get_ready`], while the permit holds. It follows no redirect.
+    pub async fn upload(
+        &mut self,
+        path: &str,
+        upload: Upload,
+        permit: Permit,
+    ) -> Result<Answer, Unsent> {
+        self.timeouts = Timeouts::USUAL;
+        if !permit.holds() || self.link.is_none() {
+            return Err(Unsent::Late);
+        }
+        let headers = vec![self.credentials(), ("content-type", upload.content_type)];
+        let answer = self
+            .transfer(Method::POST, path, upload.payload, headers)
+            .await;
+        self.link = None;
+        answer.map_err(|problem| Unsent::Silent(problem.detail))
     }
 
     /// The problem that a 401 or a 403 shows.

@@ -4,7 +4,8 @@ use muster_model::{BmcCause, BmcProblem, Timestamp};
 use serde_json::Value;
 
 use super::client::next_page;
-use super::hardware::{last_segment, level_of};
+use super::hardware::last_segment;
+use super::health::level_of;
 use super::link::without_secrets;
 use super::{Redfish, linked, nonsense};
 use crate::hardware::{EVENTS_MAX, LogEntry};
@@ -53,10 +54,14 @@ fn time(value: &Value) -> Option<Timestamp> {
 }
 
 impl Redfish {
-    pub async fn events(&mut self) -> Result<Vec<LogEntry>, BmcProblem> {
+    /// The path of the entries of the hardware event log.
+    pub(super) async fn event_log(&mut self) -> Result<String, BmcProblem> {
         let log = self.find_event_log().await?;
-        let log =
-            log.ok_or_else(|| problem(BmcCause::Answer, "the BMC has no hardware event log"))?;
+        log.ok_or_else(|| problem(BmcCause::Answer, "the BMC has no hardware event log"))
+    }
+
+    pub async fn events(&mut self) -> Result<Vec<LogEntry>, BmcProblem> {
+        let log = self.event_log().await?;
         let mut entries = Vec::new();
         for ListedEntry { path, mut entry } in self.newest_entries(log).await? {
             if entry.is_none() {

@@ -1,66 +1,13 @@
-//! The health and the firmware versions of the system that was read last.
+//! The firmware versions of the system that was read last.
 
-use muster_model::{
-    BmcCause, BmcProblem, FirmwareInventory, FirmwareVersion, HealthLevel, HealthReport, printable,
-};
+use muster_model::{BmcCause, BmcProblem, FirmwareInventory, FirmwareVersion, printable};
 use serde_json::Value;
 
-use super::quirks::{PartHealth, Quirks};
+use super::quirks::Quirks;
 use super::{Redfish, linked, links, nonsense};
 use crate::hardware::main_component;
 
-/// The most faults that are stored for a machine.
-const FAULTS_MAX: usize = 8;
-
-pub(super) fn level_of(word: &str) -> Option<HealthLevel> {
-    match word.to_ascii_lowercase().as_str() {
-        "ok" => Some(HealthLevel::Ok),
-        "warning" | "degraded" => Some(HealthLevel::Warning),
-        "critical" | "error" => Some(HealthLevel::Critical),
-        _ => None,
-    }
-}
-
-/// The worse of a resource's own health and that of its parts.
-fn health_of(resource: &Value) -> Option<HealthLevel> {
-    let level = |name: &str| level_of(resource["Status"][name].as_str()?);
-    level("HealthRollup").max(level("Health"))
-}
-
-fn faulty_parts(system: &Value, place: &PartHealth) -> Vec<String> {
-    let mut names = Vec::new();
-    let parts = system.pointer(&place.path).and_then(Value::as_object);
-    let suffix = place.suffix.as_deref();
-    for (key, part) in parts.into_iter().flatten() {
-        let (name, level) = match suffix.and_then(|suffix| key.strip_suffix(suffix)) {
-            Some(name) => (name, part.as_str().and_then(level_of)),
-            None => (key.trim_end_matches("Summary"), health_of(part)),
-        };
-        if level > Some(HealthLevel::Ok) && !place.skip.contains(key) {
-            names.push(printable(name));
-        }
-    }
-    names
-}
-
-fn faults(system: &Value) -> Vec<String> {
-    let mut faults = faulty_parts(system, &PartHealth::default());
-    // Most polls do not read the service root.
-    if let Some(place) = Quirks::of(&Value::Null, system).part_health {
-        faults.extend(faulty_parts(system, &place));
-    }
-    let conditions = system["Status"]["Conditions"]
-        .as_array()
-        .into_iter()
-        .flatten();
-    faults.extend(conditions.filter_map(|condition| text(&condition["Message"])));
-    faults.sort();
-    faults.dedup();
-    faults.truncate(FAULTS_MAX);
-    faults
-}
-
-fn text(value: &Value) -> Option<String> {
+pub(super) fn text(value: &Value) -> Option<String> {
     value
         .as_str()
         .map(printable)
@@ -92,13 +39,6 @@ fn running_firmware(member: &Value, quirks: &Quirks) -> Option<FirmwareVersion> 
 }
 
 impl Redfish {
-    pub fn health(&self) -> Option<HealthReport> {
-        Some(HealthReport {
-            level: health_of(&self.system)?,
-            faults: faults(&self.system),
-        })
-    }
-
     /// The resource of the BMC itself. Null if there is none.
     pub(super) async fn manager(&mut self) -> Result<Value, BmcProblem> {
         let mut paths = links(&self.system["Links"]["ManagedBy"]);
@@ -136,6 +76,25 @@ impl Redfish {
         Ok(())
     }
 
+    /// Null if there is none.
+    pub(super) async fn update_service(&mut self) -> Result<Value, BmcProblem> {
+        let root = self.root().await?;
+        self.client.content(linked(&root["UpdateService"])).await
+    }
+
+    /// The members of the firmware inventory, without spare images.
+    pub(super) async fn firmware_paths(&mut self) -> Result<Vec<String>, BmcProblem> {
+        let quirks = self.quirks().await?;
+        let service = self.update_service().await?;
+        let list =
+            linked(&service["FirmwareInventory"]).or_else(|| linked(&service["SoftwareInventory"]));
+        let mut paths = self.client.members(list).await?;
+        paths.retain(|path| !is_spare(last_segment(path), &quirks));
+        // Another order must not count as a change.
+        paths.sort();
+        Ok(paths)
+    }
+
     /// Adds the firmware inventory, with one request for each component. A component that cannot be read is reported at
     /// the end, so that it does not hide those after it.
     pub(super) async fn read_listed_firmware(
@@ -143,14 +102,7 @@ impl Redfish {
         found: &mut FirmwareInventory,
     ) -> Result<(), BmcProblem> {
         let quirks = self.quirks().await?;
-        let root = self.root().await?;
-        let service = self.client.content(linked(&root["UpdateService"])).await?;
-        let list =
-            linked(&service["FirmwareInventory"]).or_else(|| linked(&service["SoftwareInventory"]));
-        let mut paths = self.client.members(list).await?;
-        paths.retain(|path| !is_spare(last_segment(path), &quirks));
-        // Another order must not count as a change.
-        paths.sort();
+        let paths = self.firmware_paths().await?;
         let mut outcome = Ok(());
         for path in paths {
             let most = FirmwareInventory::COMPONENTS_MAX;

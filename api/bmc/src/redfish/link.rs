@@ -5,9 +5,8 @@ use std::time::Duration;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD_NO_PAD;
-use bytes::Bytes;
 use http::{HeaderMap, Request, StatusCode, Version};
-use http_body_util::{BodyExt as _, Full, Limited};
+use http_body_util::{BodyExt as _, Limited};
 use hyper::client::conn::http1::{Builder, SendRequest};
 use hyper_util::rt::TokioIo;
 use muster_client::outbound::{cause, crypto};
@@ -26,24 +25,50 @@ use tokio::task::AbortHandle;
 use tokio::time::timeout;
 use tokio_rustls::TlsConnector;
 
+use super::messages::reason_in;
+use super::payload::Payload;
+use super::tasks::has_failed;
 use crate::{CONNECT, Target, problem};
 
-/// How long a handshake, and an answer, may take.
+/// How long a handshake may take.
 const HANDSHAKE: Duration = Duration::from_secs(15);
-const ANSWER: Duration = Duration::from_secs(30);
+
+/// The time limits of a connection.
+#[derive(Clone, Copy)]
+pub struct Timeouts {
+    /// For bytes that the BMC does not take.
+    stall: Duration,
+    /// For a request and its answer.
+    answer: Duration,
+}
+
+impl Timeouts {
+    pub const USUAL: Self = Self {
+        stall: Duration::from_secs(Turn::SEND_SECS),
+        answer: Duration::from_secs(30),
+    };
+
+    /// Allows for 400 MB at 3 Mbit/s, and ends before a new leader stops waiting for the update (ADR 35).
+    pub const UPLOAD: Self = Self {
+        stall: Duration::from_secs(60),
+        answer: Duration::from_secs(20 * 60),
+    };
+}
 
 /// A connection. Dropping it discards what was not delivered yet.
 pub struct Link {
     /// The digest of the certificate. The controller has proved that it has the key.
     pub certificate: Sha256,
-    sender: SendRequest<Full<Bytes>>,
+    sender: SendRequest<Payload>,
     task: AbortHandle,
     answer_max: usize,
+    timeouts: Timeouts,
     /// The password, as in a Basic login and as it is. Some controllers repeat a request in their error.
     secrets: [String; 2],
 }
 
 /// What a controller has answered.
+#[derive(Clone)]
 pub struct Answer {
     pub status: StatusCode,
     pub headers: HeaderMap,
@@ -56,8 +81,8 @@ pub struct Answer {
 
 impl Link {
     /// Connects to whoever is there.
-    pub async fn open(target: &Target) -> Result<Self, BmcProblem> {
-        let stream = connect(target).await?;
+    pub async fn open(target: &Target, timeouts: Timeouts) -> Result<Self, BmcProblem> {
+        let stream = connect(target, timeouts.stall).await?;
         let failed = |error: &dyn std::error::Error| {
             let why = format!(
                 "TLS with the BMC at {} failed: {}",
@@ -99,15 +124,17 @@ impl Link {
             sender,
             task,
             answer_max: target.answer_max,
+            timeouts,
             secrets: [login, target.password.clone()],
         })
     }
 
     /// Sends a request once, and reads its answer. The error says why there is none.
-    pub async fn ask(&mut self, request: Request<Full<Bytes>>) -> Result<Answer, String> {
+    pub async fn ask(&mut self, request: Request<Payload>) -> Result<Answer, String> {
         let token = request.headers().get("x-auth-token");
         let token = token.and_then(|it| it.to_str().ok()).map(str::to_owned);
         let secrets = Vec::from_iter(self.secrets.iter().cloned().chain(token));
+        let patience = self.timeouts.answer;
         let asked = async {
             self.sender.ready().await?;
             let (head, body) = self.sender.send_request(request).await?.into_parts();
@@ -123,16 +150,16 @@ impl Link {
                 status: head.status,
                 headers: head.headers,
                 version: head.version,
-                message: message_of(&body).map(|it| masked(it, &secrets)),
+                message: reason_in(&body).map(|it| masked(it, &secrets)),
                 body,
             })
         };
-        match timeout(ANSWER, asked).await {
+        match timeout(patience, asked).await {
             Ok(answer) => answer
                 .map_err(|error| format!("the connection to the BMC broke ({})", cause(&*error))),
             Err(_) => Err(format!(
                 "the BMC did not answer within {} s",
-                ANSWER.as_secs()
+                patience.as_secs()
             )),
         }
     }
@@ -153,13 +180,12 @@ fn crypto_with_fast_key_exchange() -> CryptoProvider {
     }
 }
 
-async fn connect(target: &Target) -> Result<TcpStream, BmcProblem> {
+async fn connect(target: &Target, patience: Duration) -> Result<TcpStream, BmcProblem> {
     let mut failure = silent(target);
     for address in target.addresses(443).await? {
         match timeout(CONNECT, TcpStream::connect(address)).await {
             Ok(Ok(stream)) => {
                 // Otherwise the kernel would deliver a step when a broken network heals, long after its turn.
-                let patience = Duration::from_secs(Turn::SEND_SECS);
                 let set = SockRef::from(&stream)
                     .set_tcp_user_timeout(Some(patience))
                     .and(stream.set_nodelay(true));
@@ -211,23 +237,8 @@ fn silent(target: &Target) -> BmcProblem {
     problem(BmcCause::Unreachable, why)
 }
 
-/// The message of an error, or the first one of a task that is no good news.
-fn message_of(body: &Value) -> Option<&str> {
-    let places = [
-        "/error/@Message.ExtendedInfo/0/Message",
-        "/error/@Message.ExtendedInfo/0/MessageId",
-        "/error/message",
-    ];
-    let of_error = places.iter().find_map(|it| body.pointer(it)?.as_str());
-    of_error.or_else(|| {
-        let messages = body["Messages"].as_array()?;
-        let bad = messages.iter().find(|it| it["Severity"] != "OK")?;
-        bad["Message"].as_str().or(bad["MessageId"].as_str())
-    })
-}
-
 /// A message that may be stored and shown. It is shortened last, so that no half of a secret stays.
-fn masked(message: &str, secrets: &[String]) -> String {
+pub fn masked(message: &str, secrets: &[String]) -> String {
     printable(&without_secrets(message, secrets))
 }
 
@@ -252,11 +263,9 @@ impl Answer {
         }
     }
 
-    /// Whether it is a task that has ended without success. Some BMCs call a failed task `Completed`.
+    /// Whether it is a task that has ended without success.
     pub fn has_failed_task(&self) -> bool {
-        let state = self.body["TaskState"].as_str();
-        matches!(state, Some("Exception" | "Killed" | "Cancelled"))
-            || (state == Some("Completed") && self.body["TaskStatus"] == "Critical")
+        has_failed(&self.body)
     }
 
     /// If it says that the controller is busy: the wait that it asks for. A date is ignored, as clocks are often wrong.

@@ -10,8 +10,10 @@ use super::link::Answer;
 use super::writes::conditions;
 use crate::problem;
 
+pub const NO_LOCATOR: &str = "the BMC has no locator LED";
+
 /// The changes to try. `IndicatorLED` is deprecated, and BMCs take only some of its values.
-fn changes(resource: &Value, on: bool) -> Vec<Value> {
+pub fn changes(resource: &Value, on: bool) -> Vec<Value> {
     let mut changes = Vec::new();
     if resource.get("LocationIndicatorActive").is_some() {
         changes.push(json!({"LocationIndicatorActive": on}));
@@ -24,12 +26,16 @@ fn changes(resource: &Value, on: bool) -> Vec<Value> {
 }
 
 impl Redfish {
-    /// Tries the system, and then its chassis.
-    pub async fn set_locator(&mut self, on: bool) -> Result<(), BmcProblem> {
+    /// Where the LED may be: in the system, or else in its chassis.
+    pub(super) async fn locator_places(&mut self) -> Result<Vec<String>, BmcProblem> {
         let mut paths = vec![self.find_system().await?];
         paths.extend(self.chassis().await?.into_iter().next());
-        let mut failure = "the BMC has no locator LED".to_owned();
-        for path in paths {
+        Ok(paths)
+    }
+
+    pub async fn set_locator(&mut self, on: bool) -> Result<(), BmcProblem> {
+        let mut failure = NO_LOCATOR.to_owned();
+        for path in self.locator_places().await? {
             let Some(resource) = self.client.find(&path).await? else {
                 continue;
             };
@@ -51,7 +57,7 @@ impl Redfish {
         change: &Value,
     ) -> Result<Answer, BmcProblem> {
         let mut unmet = String::new();
-        for if_match in conditions(&resource.answer) {
+        for if_match in conditions(Some(&resource.answer)) {
             self.client.get_ready().await?;
             let answer = self
                 .client

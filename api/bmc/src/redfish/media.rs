@@ -3,23 +3,19 @@
 use std::time::Duration;
 
 use http::Method;
-use muster_model::{BmcIdentity, BmcProblem, PowerStep};
+use muster_model::BmcProblem;
 use serde_json::{Value, json};
 use tokio::time::sleep;
 
+use super::actions::{Action, protocol_of};
 use super::client::{Change, Found};
-use super::update::lists;
-use super::{Redfish, linked, path_of};
-use crate::order::{Fence, NotSet};
+use super::hardware::last_segment;
+use super::{Redfish, items, linked, lists};
+use crate::order::{Fence, NotSet, Turns};
 
 const INSERT: &str = "#VirtualMedia.InsertMedia";
 const EJECT: &str = "#VirtualMedia.EjectMedia";
-
-/// Optional parameters of an insert. Some BMCs refuse them, and others ask for them in an error.
-const ON_DEMAND: [(&str, &str); 2] = [
-    ("TransferProtocolType", "HTTP"),
-    ("TransferMethod", "Stream"),
-];
+pub const PROTOCOL: &str = "TransferProtocolType";
 
 /// How often a drive is read after a request, and the pause between two looks.
 const LOOKS: (u32, Duration) = (30, Duration::from_secs(2));
@@ -29,28 +25,43 @@ fn is_loaded(drive: &Value) -> bool {
     drive["Inserted"] == true && drive["ConnectedVia"] != "NotConnected"
 }
 
-fn action(drive: &Found, name: &str, body: Value) -> Option<Change> {
-    let target = drive.answer.body["Actions"][name]["target"].as_str()?;
-    Some(Change {
-        method: Method::POST,
-        path: path_of(target)?,
-        body,
-        if_match: None,
-        is_repeatable: true,
-    })
+/// Some drives list no types, and only their id tells.
+fn takes_cd(drive: &Found) -> bool {
+    let types = &drive.answer.body["MediaTypes"];
+    let id = last_segment(&drive.path).to_ascii_uppercase();
+    ["CD", "DVD"]
+        .iter()
+        .any(|kind| lists(types, kind) || items(types).is_empty() && id.starts_with(kind))
+}
+
+/// Optional parameters of an insert, in groups that go together. Some BMCs refuse them, and others demand them, in
+/// their `ActionInfo` or in an error.
+fn on_demand(url: &str) -> Vec<Vec<(&'static str, Value)>> {
+    vec![
+        vec![(PROTOCOL, protocol_of(url).into())],
+        vec![("TransferMethod", "Stream".into())],
+        vec![("UserName", "none".into()), ("Password", "none".into())],
+        vec![("Inserted", true.into())],
+        vec![("WriteProtected", true.into())],
+    ]
+}
+
+/// Adds the demanded parameters. False if the body had them all.
+fn add_demanded(body: &mut Value, url: &str, is_demanded: impl Fn(&str) -> bool) -> bool {
+    let mut groups = on_demand(url);
+    groups.retain(|group| {
+        group
+            .iter()
+            .any(|(name, _)| is_demanded(name) && body.get(name).is_none())
+    });
+    for (name, value) in groups.iter().flatten() {
+        body[name] = value.clone();
+    }
+    !groups.is_empty()
 }
 
 impl Redfish {
-    /// The boot target that stands for the virtual CD.
-    pub(super) async fn cd_target(&mut self) -> Result<String, BmcProblem> {
-        let special = self.quirks().await?.cd_target;
-        let offered = &self.system["Boot"]["BootSourceOverrideTarget@Redfish.AllowableValues"];
-        Ok(special
-            .filter(|target| lists(offered, target))
-            .unwrap_or_else(|| "Cd".to_owned()))
-    }
-
-    async fn find_drive(&mut self) -> Result<Found, NotSet> {
+    pub(super) async fn find_drive(&mut self) -> Result<Option<Found>, BmcProblem> {
         let list = match linked(&self.system["VirtualMedia"]) {
             Some(list) => Some(list),
             None => linked(&self.manager().await?["VirtualMedia"]),
@@ -61,32 +72,55 @@ impl Redfish {
         }
         for path in paths {
             let drive = self.client.get(&path).await?;
-            let types = &drive.answer.body["MediaTypes"];
-            if lists(types, "CD") || lists(types, "DVD") {
-                return Ok(drive);
+            if takes_cd(&drive) {
+                return Ok(Some(drive));
             }
         }
-        Err(NotSet::Failed(
-            "the BMC has no virtual CD drive; it may need a licence".to_owned(),
-        ))
+        Ok(None)
+    }
+
+    pub(super) async fn why_no_drive(&mut self) -> Result<String, BmcProblem> {
+        if let Some(switch) = self.quirks().await?.media_switch {
+            let manager = self.manager().await?;
+            let state = manager.pointer(&switch).or(self.system.pointer(&switch));
+            if state.is_some_and(|state| state == "Disabled") {
+                let name = last_segment(&switch);
+                return Ok(format!(
+                    "the BMC has no virtual CD drive while its {name} is Disabled; enable remote media in the BMC"
+                ));
+            }
+        }
+        Ok("the BMC has no virtual CD drive; it may need a licence".to_owned())
+    }
+
+    pub(super) async fn insert_action(&mut self, drive: &Found) -> Result<Action, BmcProblem> {
+        let mut action = Action::of(&drive.answer.body, INSERT);
+        action.read_info(&mut self.client).await?;
+        Ok(action)
+    }
+
+    pub(super) async fn has_iso(&mut self, url: &str) -> Result<bool, BmcProblem> {
+        let drive = self.find_drive().await?.map(|drive| drive.answer.body);
+        Ok(drive.is_some_and(|drive| is_loaded(&drive) && drive["Image"] == url))
     }
 
     pub(super) async fn insert_iso(
         &mut self,
         url: &str,
-        fence: &mut impl Fence,
-        identity: &BmcIdentity,
+        turns: &mut Turns<'_, impl Fence>,
     ) -> Result<(), NotSet> {
-        let mut drive = self.find_drive().await?;
+        let Some(mut drive) = self.find_drive().await? else {
+            return Err(NotSet::Failed(self.why_no_drive().await?));
+        };
+        let action = self.insert_action(&drive).await?;
         if is_loaded(&drive.answer.body) {
-            drive = self.empty_drive(&drive, &mut *fence, identity).await?;
+            drive = self.empty_drive(&drive, turns).await?;
         }
-        if let Some(insert) = action(&drive, INSERT, json!({"Image": url})) {
-            self.post_action(insert, fence, identity).await?;
+        if let Some(path) = action.target() {
+            self.post_insert(&action, &path, url, turns).await?;
         } else {
             let body = json!({"Image": url, "Inserted": true});
-            self.patch(&drive, &body, PowerStep::Configure, fence, identity)
-                .await?;
+            self.patch(&drive, &body, turns).await?;
         }
         match self.await_drive(&drive.path, true).await? {
             Some(_) => Ok(()),
@@ -100,16 +134,17 @@ impl Redfish {
     pub(super) async fn eject_iso(
         &mut self,
         url: &str,
-        fence: &mut impl Fence,
-        identity: &BmcIdentity,
+        turns: &mut Turns<'_, impl Fence>,
     ) -> Result<(), NotSet> {
-        let drive = self.find_drive().await?;
-        let file = url.rsplit('/').next().unwrap_or(url);
+        let Some(drive) = self.find_drive().await? else {
+            return Ok(());
+        };
+        let file = last_segment(url);
         let is_ours = drive.answer.body["Image"]
             .as_str()
             .is_none_or(|image| image.ends_with(file));
         if is_ours && is_loaded(&drive.answer.body) {
-            self.empty_drive(&drive, fence, identity).await?;
+            self.empty_drive(&drive, turns).await?;
         }
         Ok(())
     }
@@ -117,40 +152,49 @@ impl Redfish {
     async fn empty_drive(
         &mut self,
         drive: &Found,
-        fence: &mut impl Fence,
-        identity: &BmcIdentity,
+        turns: &mut Turns<'_, impl Fence>,
     ) -> Result<Found, NotSet> {
-        if let Some(eject) = action(drive, EJECT, json!({})) {
-            self.post_action(eject, fence, identity).await?;
+        if let Some(path) = Action::of(&drive.answer.body, EJECT).target() {
+            let eject = Change::repeatable(Method::POST, &path, json!({}));
+            let answer = self.send_in_turn(&eject, turns).await?;
+            self.judge(&answer)?;
         } else {
             let body = json!({"Image": null, "Inserted": false});
-            self.patch(drive, &body, PowerStep::Configure, fence, identity)
-                .await?;
+            self.patch(drive, &body, turns).await?;
         }
         let emptied = self.await_drive(&drive.path, false).await?;
         emptied.ok_or_else(|| NotSet::Failed("the BMC does not eject its virtual CD".to_owned()))
     }
 
-    async fn post_action(
+    async fn post_insert(
         &mut self,
-        mut change: Change,
-        fence: &mut impl Fence,
-        identity: &BmcIdentity,
+        action: &Action,
+        path: &str,
+        url: &str,
+        turns: &mut Turns<'_, impl Fence>,
     ) -> Result<(), NotSet> {
-        loop {
-            let answer = self
-                .send_in_turn(&change, PowerStep::Configure, &mut *fence, identity)
-                .await?;
+        let mut change = Change::repeatable(Method::POST, path, json!({"Image": url}));
+        add_demanded(&mut change.body, url, |name| action.requires(name));
+        let answer = loop {
+            let answer = self.send_in_turn(&change, turns).await?;
             let error = answer.body["error"].to_string();
-            let asked = ON_DEMAND
-                .into_iter()
-                .find(|(name, _)| error.contains(*name) && change.body.get(*name).is_none());
-            match asked {
-                Some((name, value)) if !answer.status.is_success() => {
-                    change.body[name] = value.into()
-                }
-                _ => return self.judge(&answer).map_err(NotSet::from),
+            let may_lack_parameter = !matches!(answer.status.as_u16(), 200..300 | 401 | 403);
+            if !may_lack_parameter
+                || !add_demanded(&mut change.body, url, |name| error.contains(name))
+            {
+                break answer;
             }
+        };
+        let protocol = protocol_of(url);
+        match self.judge(&answer).map_err(NotSet::from) {
+            Err(NotSet::Failed(why)) if !action.allows(PROTOCOL, protocol) => {
+                Err(NotSet::Failed(format!(
+                    "{why}; its drive does not take {protocol}, so see `muster machines bmc check`"
+                )))
+            }
+            // A drive can show as empty while its eject still runs.
+            Err(NotSet::Failed(why)) if answer.status.as_u16() == 500 => Err(NotSet::NotYet(why)),
+            outcome => outcome,
         }
     }
 

@@ -1,33 +1,36 @@
-//! Starts a firmware update by `SimpleUpdate`, with which the BMC fetches the image, and reads long tasks.
-
-use std::collections::BTreeSet;
+//! Starts a firmware update: by `SimpleUpdate`, with which the BMC fetches the image, or by an upload. The way is chosen
+//! before anything is sent, and the other is never tried afterwards (ADR 35).
 
 use http::Method;
-use muster_model::{BmcCause, BmcProblem, FirmwareInventory};
+use muster_model::BmcProblem;
 use serde_json::{Value, json};
+use tokio::time::Instant;
 
+use super::actions::{Action, protocol_of};
 use super::client::Change;
-use super::link::Answer;
+use super::hardware::last_segment;
+use super::link::Timeouts;
+use super::payload::Upload;
 use super::quirks::Quirks;
-use super::{Redfish, linked, nonsense, path_of};
-use crate::order::{BootProgress, BootStage, Flasher, Permit, TaskState, Unsent};
-use crate::problem;
+use super::tasks::task_of;
+use super::{Redfish, items, linked, path_of, unsupported};
+use crate::Source;
+use crate::order::{
+    BootProgress, BootStage, Component, ComponentKind, Flasher, Permit, TaskState, Unsent,
+};
 
-/// The longest path of a task. It is stored with its order.
-const TASK_PATH_MAX: usize = 512;
+const PROTOCOL: &str = "TransferProtocol";
 
-/// Whether a value is a list that has this word.
-pub(super) fn lists(list: &Value, word: &str) -> bool {
-    list.as_array()
-        .is_some_and(|items| items.iter().any(|item| item == word))
+/// How an image gets to the BMC, with the path for the request.
+pub enum Way {
+    Fetch(String, Action),
+    Upload(String),
 }
 
-/// The task that a request has become. Its own path comes first, because a monitor is gone once it has told the end.
-pub(super) fn task_of(answer: &Answer) -> Option<String> {
-    let is_task = answer.status.as_u16() == 202 || answer.body.get("TaskState").is_some();
-    let own = linked(&answer.body).filter(|_| is_task);
-    let path = own.or_else(|| answer.header("location").and_then(path_of));
-    path.filter(|path| path.len() <= TASK_PATH_MAX)
+/// What starts an update.
+pub enum Start {
+    Fetch(Change),
+    Upload(String, Upload),
 }
 
 /// Some BMCs stay at `SystemHardwareInitializationComplete` or `None` for good, so these prove nothing.
@@ -55,45 +58,69 @@ fn boot_stage(system: &Value, quirks: &Quirks) -> BootStage {
     }
 }
 
-impl Flasher for Redfish {
-    type Request = Change;
-
-    /// Several parts can have one name, such as two equal NICs. They have one version only if all agree.
-    async fn version(&mut self, component: &str) -> Result<Option<String>, BmcProblem> {
-        let mut inventory = FirmwareInventory::default();
-        let mut read = self.read_main_firmware(&mut inventory).await;
-        if read.is_ok() && inventory.version(component).is_none() {
-            read = self.read_listed_firmware(&mut inventory).await;
-        }
-        let mut parts = inventory.components;
-        // The rest of the list may need a licence.
-        if let Some(part) = parts.iter().find(|part| part.id == component) {
-            return Ok(Some(part.version.clone()));
-        }
-        read?;
-        parts.retain(|part| part.name.eq_ignore_ascii_case(component));
-        let versions = BTreeSet::from_iter(parts.into_iter().map(|part| part.version));
-        Ok(versions
-            .into_iter()
-            .reduce(|all, next| format!("{all} and {next}")))
+impl Redfish {
+    /// `protocol` is that of the image's URL.
+    pub(super) async fn way_to_update(
+        &mut self,
+        service: &Value,
+        protocol: &str,
+    ) -> Result<Way, BmcProblem> {
+        let mut action = Action::of(service, "#UpdateService.SimpleUpdate");
+        action.read_info(&mut self.client).await?;
+        let fetch = action
+            .target()
+            .filter(|_| action.allows(PROTOCOL, protocol));
+        let fetch = fetch.map(|path| Way::Fetch(path, action));
+        let upload = service["MultipartHttpPushUri"]
+            .as_str()
+            .and_then(path_of)
+            .map(Way::Upload);
+        let way = match self.quirks().await?.prefer_upload {
+            true => upload.or(fetch),
+            false => fetch.or(upload),
+        };
+        way.ok_or_else(|| unsupported(format!(
+"the BMC offers no SimpleUpdate by {protocol}, and no multipart upload; run the vendor's tool in a task instead"
+)))
     }
 
-    async fn prepare_flash(&mut self, url: &str) -> Result<Change, BmcProblem> {
-        let root = self.root().await?;
-        let service = self.client.content(linked(&root["UpdateService"])).await?;
-        let action = &service["Actions"]["#UpdateService.SimpleUpdate"];
-        let protocols = &action["TransferProtocol@Redfish.AllowableValues"];
-        let has_http = lists(protocols, "HTTP");
-        let path = action["target"].as_str().and_then(path_of);
-        let Some(path) = path.filter(|_| has_http || protocols.is_null()) else {
-            return Err(problem(
-                BmcCause::Answer,
-                "the BMC offers no SimpleUpdate by HTTP; run the vendor's tool in a task instead",
-            ));
-        };
+    /// Whether a new BIOS would wait for a restart that Muster cannot know to be safe.
+    pub(super) fn must_be_off_for_bios(&self) -> bool {
+        self.known_quirks().bios_update_needs_restart
+            && !self.is_off()
+            && self.boot_progress().stage == BootStage::Unknown
+    }
+
+    /// Replaces the placeholders in a list of targets. One that stands for nothing is left out.
+    async fn targets(
+        &mut self,
+        patterns: &Value,
+        component: &Component,
+    ) -> Result<Value, BmcProblem> {
+        let mut targets = Vec::new();
+        for pattern in items(patterns) {
+            targets.extend(match pattern.as_str() {
+                Some("$bios") => linked(&self.system["Bios"]),
+                Some("$manager") => linked(&self.manager().await?),
+                Some("$component") => self.inventory_path(component).await?,
+                path => path.map(str::to_owned),
+            });
+        }
+        Ok(targets.into())
+    }
+
+    async fn prepare_fetch(
+        &mut self,
+        (path, action): (String, Action),
+        component: &Component,
+        url: &str,
+    ) -> Result<Change, BmcProblem> {
         let mut body = json!({"ImageURI": url});
-        if has_http {
-            body["TransferProtocol"] = "HTTP".into();
+        if action.requires(PROTOCOL) || action.allowed(PROTOCOL).is_some() {
+            body[PROTOCOL] = protocol_of(url).into();
+        }
+        if action.requires("Targets") {
+            body["Targets"] = Vec::from_iter(self.inventory_path(component).await?).into();
         }
         Ok(Change {
             method: Method::POST,
@@ -104,49 +131,104 @@ impl Flasher for Redfish {
         })
     }
 
-    async fn flash(&mut self, request: Change, permit: Permit) -> Result<Option<String>, Unsent> {
-        let answer = self.client.change(&request, permit).await?;
+    async fn prepare_upload(
+        &mut self,
+        service: &Value,
+        component: &Component,
+        source: &Source,
+    ) -> Result<Upload, BmcProblem> {
+        let file = source.file.as_ref().ok_or_else(|| unsupported(
+"the BMC needs an upload, but the leader does not have the image yet; request the update again"
+))?;
+        let by_kind = self.quirks().await?.upload;
+        let mut parameters = Value::Object(match component.kind {
+            ComponentKind::Bios => by_kind.bios,
+            ComponentKind::Bmc => by_kind.bmc,
+            ComponentKind::Other => by_kind.other,
+        });
+        parameters["Targets"] = self.targets(&parameters["Targets"], component).await?;
+        let upload = Upload::open(file, last_segment(&source.url), &parameters).await;
+        let upload = upload.map_err(|error| {
+            unsupported(format!(
+                "the leader cannot read the image for the upload ({error}); see `muster doctor`"
+            ))
+        })?;
+        let size = upload.image_bytes;
+        match service["MaxImageSizeBytes"].as_u64() {
+            Some(most @ 1..) if size > most => Err(unsupported(format!(
+                "the image has {size} bytes, but the BMC takes at most {most}; check that it is the right file"
+            ))),
+            _ => Ok(upload),
+        }
+    }
+}
+
+impl Flasher for Redfish {
+    type Request = Start;
+
+    async fn component(&mut self, name: &str) -> Result<Option<Component>, BmcProblem> {
+        self.find_component(name).await
+    }
+
+    async fn prepare_flash(
+        &mut self,
+        component: &Component,
+        source: &Source,
+    ) -> Result<Start, BmcProblem> {
+        let service = self.update_service().await?;
+        let way = self
+            .way_to_update(&service, protocol_of(&source.url))
+            .await?;
+        if component.kind == ComponentKind::Bios && self.must_be_off_for_bios() {
+            return Err(unsupported(
+                "this update needs a restart, but the BMC does not show when one is safe, so nothing was sent; run `muster machines power shutdown` first",
+            ));
+        }
+        let words = self.known_quirks().update_state;
+        let state = words.and_then(|words| service.pointer(&words.path).cloned());
+        self.former_update_state = state.map(|state| (state, Instant::now()));
+        match way {
+            Way::Fetch(path, action) => self
+                .prepare_fetch((path, action), component, &source.url)
+                .await
+                .map(Start::Fetch),
+            Way::Upload(path) => {
+                let upload = self.prepare_upload(&service, component, source).await?;
+                self.client.timeouts = Timeouts::UPLOAD;
+                Ok(Start::Upload(path, upload))
+            }
+        }
+    }
+
+    async fn flash(&mut self, request: Start, permit: Permit) -> Result<Option<String>, Unsent> {
+        let answer = match request {
+            Start::Fetch(change) => self.client.change(&change, permit).await?,
+            Start::Upload(path, upload) => self.client.upload(&path, upload, permit).await?,
+        };
+        let reporting_service =
+            linked(&self.root["UpdateService"]).filter(|_| self.former_update_state.is_some());
         match answer.status.as_u16() {
-            200..300 => Ok(task_of(&answer)),
+            200..=299 => Ok(task_of(&answer).or(reporting_service)),
             401 | 403 => Err(Unsent::Refused(self.client.refusal(&answer))),
-            status @ 400..500 if status != 408 => Err(Unsent::TurnedAway(answer.told())),
+            status @ (301 | 307 | 308 | 400..500) if status != 408 => {
+                Err(Unsent::TurnedAway(answer.told()))
+            }
             _ => Err(Unsent::Error(answer.told())),
         }
     }
 
     fn boot_progress(&self) -> BootProgress {
         BootProgress {
-            stage: boot_stage(&self.system, &Quirks::of(&self.root, &self.system)),
+            stage: boot_stage(&self.system, &self.known_quirks()),
             last_reset: self.system["LastResetTime"].as_str().map(str::to_owned),
         }
     }
 
-    async fn task(&mut self, path: &str) -> Result<TaskState, BmcProblem> {
-        let staged_words = self.quirks().await?.staged;
-        let mut answer = self.client.ask(Method::GET, path, None, None).await?;
-        if answer.status.is_redirection() {
-            answer = self.client.get(path).await?.answer;
-        }
-        let latest = answer.body["Messages"]
-            .as_array()
-            .and_then(|all| all.last());
-        let latest = latest.map(Value::to_string).unwrap_or_default();
-        let is_staged = staged_words
-            .iter()
-            .any(|word| latest.contains(word.as_str()));
-        Ok(
-            match (answer.status.as_u16(), answer.body["TaskState"].as_str()) {
-                (_, Some("Completed" | "Exception" | "Killed" | "Cancelled"))
-                    if answer.has_failed_task() =>
-                {
-                    TaskState::Failed(answer.told())
-                }
-                (_, Some("Completed")) => TaskState::Completed,
-                (_, Some(_)) if is_staged => TaskState::Staged,
-                (_, Some(_)) | (202, None) => TaskState::Running,
-                (200..300 | 400 | 404 | 410, None) => TaskState::Unknown,
-                _ => return Err(nonsense(answer.told())),
-            },
-        )
+    fn allow_one_login(&mut self) {
+        self.client.allow_one_login();
+    }
+
+    async fn task(&mut self, path: &mut String) -> Result<TaskState, BmcProblem> {
+        self.read_task(path).await
     }
 }

@@ -1,17 +1,18 @@
 //! Sends the requests that may be repeated. Each takes a turn of its own.
 
 use http::Method;
-use muster_model::{BiosSettings, BmcIdentity, BmcProblem, PowerStep};
+use muster_model::{BiosSettings, BmcProblem};
 use serde_json::Value;
 
 use super::Redfish;
+use super::boot::boots_from;
 use super::client::{Change, Found};
 use super::link::Answer;
-use crate::order::{Configurable, Fence, NotSet, Permit, Setting};
+use crate::order::{Bios, Configurable, Fence, NotSet, Setting, Turns};
 
 /// The values of `If-Match` to try. Controllers differ in which they want.
-pub fn conditions(read: &Answer) -> Vec<Option<String>> {
-    let etag = read.header("etag").or(read.body["@odata.etag"].as_str());
+pub fn conditions(read: Option<&Answer>) -> Vec<Option<String>> {
+    let etag = read.and_then(|read| read.header("etag").or(read.body["@odata.etag"].as_str()));
     let strong = etag.and_then(|it| it.strip_prefix("W/"));
     let tags = etag.into_iter().chain(strong).map(|it| Some(it.to_owned()));
     tags.chain([None, Some("*".to_owned())]).collect()
@@ -22,65 +23,87 @@ impl Redfish {
     pub(super) async fn send_in_turn(
         &mut self,
         change: &Change,
-        step: PowerStep,
-        fence: &mut impl Fence,
-        identity: &BmcIdentity,
+        turns: &mut Turns<'_, impl Fence>,
     ) -> Result<Answer, NotSet> {
         self.client.get_ready().await?;
-        let permit = Permit::take(fence, step, identity).await?;
+        let permit = turns.take().await?;
         Ok(self.client.change(change, permit).await?)
     }
 
-    pub(super) async fn patch(
+    /// Patches a path, of which `read` has the ETag. The answer may be an error.
+    pub(super) async fn try_patch(
         &mut self,
-        resource: &Found,
+        path: &str,
+        read: Option<&Answer>,
         body: &Value,
-        step: PowerStep,
-        fence: &mut impl Fence,
-        identity: &BmcIdentity,
+        turns: &mut Turns<'_, impl Fence>,
     ) -> Result<Answer, NotSet> {
+        let mut change = Change::repeatable(Method::PATCH, path, body.clone());
         let mut unmet = String::new();
-        for if_match in conditions(&resource.answer) {
-            let change = Change {
-                method: Method::PATCH,
-                path: resource.path.clone(),
-                body: body.clone(),
-                if_match,
-                is_repeatable: true,
-            };
-            let answer = self
-                .send_in_turn(&change, step, &mut *fence, identity)
-                .await?;
+        for if_match in conditions(read) {
+            change.if_match = if_match;
+            let answer = self.send_in_turn(&change, turns).await?;
             if !answer.is_unmet() {
-                self.judge(&answer)?;
                 return Ok(answer);
             }
             unmet = answer.told();
         }
         Err(NotSet::Failed(unmet))
     }
+
+    pub(super) async fn patch(
+        &mut self,
+        resource: &Found,
+        body: &Value,
+        turns: &mut Turns<'_, impl Fence>,
+    ) -> Result<(), NotSet> {
+        let answer = self
+            .try_patch(&resource.path, Some(&resource.answer), body, turns)
+            .await?;
+        Ok(self.judge(&answer)?)
+    }
 }
 
 impl Configurable for Redfish {
-    async fn bios(&mut self) -> Result<BiosSettings, BmcProblem> {
+    async fn bios(&mut self) -> Result<Bios, BmcProblem> {
         self.read_bios().await
+    }
+
+    async fn pending_bios(&mut self) -> Result<BiosSettings, BmcProblem> {
+        self.read_pending_bios().await
+    }
+
+    async fn check_bios(&mut self, changes: &BiosSettings) -> Result<(), BmcProblem> {
+        self.check_shutdown().await?;
+        let bios = self.find_bios().await?.answer.body;
+        self.registry(&bios)
+            .await
+            .check(changes, &bios["Attributes"])
+    }
+
+    async fn open_bios_job(&mut self) -> Result<Option<String>, BmcProblem> {
+        self.find_bios_job().await
+    }
+
+    fn boots_from_cd(&self) -> bool {
+        boots_from(&self.cd_target(), &self.system)
     }
 
     async fn set(
         &mut self,
         setting: Setting<'_>,
-        fence: &mut impl Fence,
-        identity: &BmcIdentity,
+        turns: &mut Turns<'_, impl Fence>,
     ) -> Result<Option<String>, NotSet> {
         match setting {
-            Setting::Bios(changes) => return self.set_bios(changes, fence, identity).await,
-            Setting::Insert(url) => self.insert_iso(url, fence, identity).await?,
-            Setting::Eject(url) => self.eject_iso(url, fence, identity).await?,
-            Setting::BootFromCd(firmware) => {
-                let target = self.cd_target().await?;
-                self.set_next_boot(&target, firmware, fence, identity)
-                    .await?;
+            Setting::Bios(changes) => return self.set_bios(changes, turns).await,
+            Setting::RestoreBios(present) => self.restore_bios(present, turns).await?,
+            Setting::DeleteTask(path) => self.delete_task(path, turns).await?,
+            Setting::KeepInserted(url) if self.has_iso(url).await? => {}
+            Setting::Insert(url) | Setting::KeepInserted(url) => {
+                self.insert_iso(url, turns).await?
             }
+            Setting::Eject(url) => self.eject_iso(url, turns).await?,
+            Setting::BootFromCd(firmware) => self.boot_from_cd(firmware, turns).await?,
         }
         Ok(None)
     }

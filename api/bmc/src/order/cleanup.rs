@@ -1,0 +1,100 @@
+//! Undoes what a failed or cancelled action has left behind (ADR 35). A part that fails does not stop the others.
+
+use muster_model::{Cleanup, Power, PowerState};
+
+use super::shutdown::SHUTDOWN;
+use super::{Configurable, Controller, Ending, Fence, Stop, Work, failed};
+use crate::Source;
+
+/// The part of a clean-up that any controller can do. None if this node did not get the turn.
+pub async fn power_on_again(
+    controller: &mut impl Controller,
+    fence: &mut impl Fence,
+    power: &Power,
+    cleanup: &Cleanup,
+) -> Option<Ending> {
+    let work = Work::for_cleanup(controller, fence, power, cleanup);
+    work.finish_cleanup(cleanup, Outcomes::default()).await
+}
+
+/// The power comes last, because a start would apply pending settings, or boot the ISO.
+pub(crate) async fn clean_up(
+    controller: &mut impl Configurable,
+    fence: &mut impl Fence,
+    power: &Power,
+    cleanup: &Cleanup,
+    source: &Source,
+) -> Option<Ending> {
+    let mut work = Work::for_cleanup(controller, fence, power, cleanup);
+    let mut outcomes = Outcomes::default();
+    if !cleanup.bios.is_empty() {
+        outcomes.add(work.withdraw_bios(&cleanup.bios).await)?;
+    }
+    if cleanup.media {
+        outcomes.add(work.eject(&source.url).await)?;
+    }
+    work.finish_cleanup(cleanup, outcomes).await
+}
+
+/// How the parts of a clean-up have ended.
+#[derive(Default)]
+struct Outcomes {
+    texts: Vec<String>,
+    has_failure: bool,
+}
+
+impl Outcomes {
+    /// None if this node did not get the turn.
+    fn add(&mut self, outcome: Result<String, Stop>) -> Option<()> {
+        self.has_failure |= outcome.is_err();
+        self.texts.push(match outcome {
+            Ok(text) | Err(Stop::Ended(_, text)) => text,
+            Err(Stop::Problem(problem)) => problem.detail,
+            Err(Stop::Lost) => return None,
+        });
+        self.texts.dedup();
+        Some(())
+    }
+}
+
+impl<'a, C: Controller, F: Fence> Work<'a, C, F> {
+    fn for_cleanup(
+        controller: &'a mut C,
+        fence: &'a mut F,
+        power: &Power,
+        cleanup: &Cleanup,
+    ) -> Self {
+        Self {
+            controller,
+            fence,
+            power: power.clone(),
+            is_resumed: true,
+            task: cleanup.task.clone(),
+            status: None,
+        }
+    }
+
+    async fn finish_cleanup(mut self, cleanup: &Cleanup, mut outcomes: Outcomes) -> Option<Ending> {
+        if cleanup.power_on {
+            outcomes.add(self.run_again(cleanup.awaits_off).await)?;
+        }
+        let text = outcomes.texts.join("; ");
+        self.ending(match outcomes.has_failure {
+            true => Err(failed(text)),
+            false => Ok(text),
+        })
+    }
+
+    async fn run_again(&mut self, awaits_off: bool) -> Result<String, Stop> {
+        self.settle().await?;
+        if awaits_off && !self.is(PowerState::Off) {
+            self.watch(PowerState::Off, SHUTDOWN, "a shutdown was sent")
+                .await?;
+        }
+        if self.is(PowerState::On) {
+            return Ok("it is on".to_owned());
+        }
+        self.reach(PowerState::On).await?;
+        Ok("it is on again".to_owned())
+    }
+}
