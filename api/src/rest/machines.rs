@@ -1,6 +1,7 @@
 //! What only machines have: boots, installs, locks, secrets, power and hardware.
 
 pub mod bios;
+pub mod bmc_check;
 pub mod boot;
 pub mod boot_iso;
 pub mod boots;

@@ -92,6 +92,7 @@ fn handlers() -> Handlers {
         machines::installs::bind,
         machines::power::bind,
         machines::bios::bind,
+        machines::bmc_check::bind,
         machines::rename::bind,
         machines::secrets::bind,
         objects::bind,

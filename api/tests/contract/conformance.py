@@ -33,7 +33,7 @@ REFUSED |= {"sign_on", "sign_off", "begin_sign_on", "finish_sign_on", "recognise
 # This one needs a BMC that answers, but its dry run does not ask the BMC.
 REFUSED_UNLESS_DRY = {"locate_machine"}
 # These need a BMC that answers by Redfish.
-REFUSED |= {"get_bios", "confirm_flash_ended"}
+REFUSED |= {"get_bios", "check_bmc", "confirm_flash_ended"}
 REFUSED |= {"get_console_host_key"}  # It needs a BMC with SSH.
 REFUSED |= {"confirm_node_off"}  # It needs a node that was removed.
 # Other values make the node wait, or probe the network.

@@ -55,7 +55,7 @@ pub struct ConsoleInput {
     pub sequence: u64,
     /// What a terminal would send, at most 4096 bytes. Enter is `\r`.
     pub keys: String,
-    /// Take the console from the client that types, and from a program that uses it by IPMI.
+    /// Take the console from the client that types, and from a program that uses it.
     #[serde(default)]
     pub take_over: bool,
 }

@@ -34,6 +34,8 @@ endpoints! {
         delete("/machines/{key}/firmware/update", OfKind(Verb::Firmware)).dry(Dry::Report).conditional();
     /// Name the controller of a machine, and try it.
     pub const SET_BMC: Endpoint<TriedBmc, NewBmc> = put("/machines/{key}/bmc", OfKind(Verb::Power)).dry(Dry::Report);
+    /// Ask the BMC of a machine which features it offers. This only reads, and can take a minute.
+    pub const CHECK_BMC: Endpoint<BmcCheck> = get("/machines/{key}/bmc/check", OfKind(Verb::Firmware)).refuses(&[409]);
     /// Let a cluster that was restored switch machines and apply rules again.
     pub const RESUME_CLUSTER: Endpoint<Done, Nothing> = post("/cluster/resume", Right(Verb::Admin, Scope::Cluster));
 }
@@ -102,7 +104,32 @@ words! {
     }
 }
 
+words! {
+    /// Whether a BMC offers what a feature needs.
+    pub enum Support { Yes = "yes", No = "no", Unknown = "unknown" }
+}
+
 answers! {
+    /// Which features of Muster a BMC offers.
+    pub struct BmcCheck {
+        /// Name of the machine.
+        pub machine: String = "m1",
+        /// The result for each feature.
+        pub features: Vec<BmcFeature>,
+        /// The answers of the BMC without secrets, serials and addresses, for a bug report.
+        pub recording: Value = json!({"format": 1, "resources": {}}),
+    }
+
+    /// One feature of a BMC.
+    pub struct BmcFeature {
+        /// Its name.
+        pub feature: String = "virtual_media",
+        /// Whether the BMC offers what it needs.
+        pub support: Support,
+        /// How Muster would use it, or why it cannot.
+        pub detail: String = "the BMC has no virtual CD drive",
+    }
+
     /// The power of a machine.
     pub struct Power {
         /// Name of the machine.
@@ -125,6 +152,8 @@ answers! {
         pub order?: Option<PowerOrder>,
         /// Whether a firmware update was sent, and not seen to end. The machine then takes no power action.
         pub may_flash?: bool,
+        /// Whether Muster is still undoing a failed or cancelled power action.
+        pub cleaning_up?: bool,
     }
 
     /// A power action on a machine, and its progress.
@@ -167,7 +196,9 @@ answers! {
         pub value: Value = "Disabled",
         /// Its value in the param `bios-settings`. Null if it is not there.
         pub wanted: Value = "Enabled",
-        /// Whether another value is wanted.
+        /// The value that the next restart would give it, if that is another one.
+        pub pending?: Option<Value> = "Enabled",
+        /// Whether another value is wanted than the present or the pending one.
         pub differs: bool,
     }
 

@@ -179,8 +179,10 @@ impl Keeping {
         if let Some(known) = &self.bmc {
             keep_connection(&mut bmc, known);
         }
-        // Only a person accepts a host key.
-        bmc.ssh = self.bmc.as_ref().and_then(|known| known.ssh.clone());
+        // Only a person accepts a host key, and decides how the BMC is used.
+        let known = self.bmc.clone().unwrap_or_default();
+        (bmc.ssh, bmc.virtual_media, bmc.no_polling) =
+            (known.ssh, known.virtual_media, known.no_polling);
         let password = Value::from(bmc.password.take());
         let place = self.machine().place(Bmc::SEALED_NAME);
         bmc.password_sealed = Some(seal(keyring, &password.to_string(), &place)?);

@@ -33,7 +33,7 @@ pub use agent::{AgentHost, AgentProcess, Agents, Credential};
 pub use alert::{Alert, AlertKind};
 pub use applied::{Applied, AppliedBootenv, AppliedField, AppliedFields, SetName};
 pub use bmc_change::{
-    BIOS_PARAM, BiosSettings, BmcChange, ChangeNote, FirmwareUpdate, is_bios_password,
+    BIOS_PARAM, BiosSettings, BmcChange, ChangeNote, Cleanup, FirmwareUpdate, is_bios_password,
 };
 pub use claim::{
     ClaimCreation, ClaimExpiry, Handover, MachineClaim, PoolExit, PoolPhase, Pooled,

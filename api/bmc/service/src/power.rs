@@ -3,8 +3,11 @@
 //! Only the fence in `State::apply` keeps two nodes from sending at once, so a node that wrongly believes that it leads
 //! does no harm.
 
+mod cleanups;
+mod fence;
 mod orders;
 mod polls;
+mod source;
 mod worker_limit;
 
 use std::sync::Arc;

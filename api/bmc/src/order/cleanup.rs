@@ -30,8 +30,15 @@ pub(crate) async fn clean_up(
     if !cleanup.bios.is_empty() {
         outcomes.add(work.withdraw_bios(&cleanup.bios).await)?;
     }
+    let may_apply_settings = outcomes.has_failure;
     if cleanup.media {
         outcomes.add(work.eject(&source.url).await)?;
+    }
+    if may_apply_settings && cleanup.power_on {
+        outcomes.add(Err(failed(
+            "the machine was not powered on, because that could apply the settings",
+        )))?;
+        return work.end_cleanup(&outcomes);
     }
     work.finish_cleanup(cleanup, outcomes).await
 }
@@ -78,6 +85,10 @@ impl<'a, C: Controller, F: Fence> Work<'a, C, F> {
         if cleanup.power_on {
             outcomes.add(self.run_again(cleanup.awaits_off).await)?;
         }
+        self.end_cleanup(&outcomes)
+    }
+
+    fn end_cleanup(self, outcomes: &Outcomes) -> Option<Ending> {
         let text = outcomes.texts.join("; ");
         self.ending(match outcomes.has_failure {
             true => Err(failed(text)),

@@ -24,27 +24,31 @@ pub(super) enum Verdict {
 }
 
 /// Decides whether a restart is safe. In doubt it is not.
-struct RestartGuard {
+pub(super) struct RestartGuard {
     /// None while the machine is between on and off.
     state: Option<PowerState>,
     boot: BootProgress,
     unchanged_since: Instant,
     has_restarted: bool,
+    /// Whether another node has followed the update before, and may have seen a restart.
+    is_resumed: bool,
 }
 
 impl RestartGuard {
-    fn new(boot: BootProgress) -> Self {
+    pub fn new(boot: BootProgress, is_resumed: bool) -> Self {
         Self {
             state: None,
             boot,
             unchanged_since: Instant::now(),
             has_restarted: false,
+            is_resumed,
         }
     }
 
     fn observe(&mut self, state: Option<PowerState>, boot: BootProgress) {
         let was_reset = self.boot.last_reset.is_some() && self.boot.last_reset != boot.last_reset;
-        self.has_restarted |= was_reset || state != Some(PowerState::On);
+        let has_left_os = self.boot.stage == BootStage::Booted && boot.stage == BootStage::Post;
+        self.has_restarted |= was_reset || has_left_os || state != Some(PowerState::On);
         if state != self.state || boot != self.boot {
             self.unchanged_since = Instant::now();
         }
@@ -58,7 +62,9 @@ impl RestartGuard {
             (_, BootStage::Post) => false,
             (_, BootStage::Booted) => true,
             // A task that still waits for the restart does not write.
-            (_, BootStage::Unknown) => matches!(task, TaskState::Staged | TaskState::NeedsReset),
+            (_, BootStage::Unknown) => {
+                *task == TaskState::Staged || *task == TaskState::NeedsReset && !self.is_resumed
+            }
         };
         is_safe && self.unchanged_since.elapsed() >= quiet
     }
@@ -87,7 +93,7 @@ impl<'a> Progress<'a> {
     pub fn new(
         (former, wanted): (Option<&'a str>, &'a str),
         patience: Patience,
-        boot: BootProgress,
+        guard: RestartGuard,
         was_restarted: bool,
     ) -> Self {
         let now = Instant::now();
@@ -95,7 +101,7 @@ impl<'a> Progress<'a> {
             former,
             wanted,
             patience,
-            guard: RestartGuard::new(boot),
+            guard,
             was_restarted,
             has_completed: false,
             good_looks: 0,

@@ -9,7 +9,7 @@ use muster_model::{
 };
 use tokio::time::sleep;
 
-use super::progress::{Progress, Verdict};
+use super::progress::{Progress, RestartGuard, Verdict};
 use super::tasks::may_pass;
 use super::{
     Component, ComponentKind, Ending, Flasher, Notes, Patience, Stop, TaskState, Unsent, Work,
@@ -191,8 +191,8 @@ impl<C: Flasher, F: Notes> Flash<'_, C, F> {
     async fn follow(&mut self, has_restarted: bool) -> Result<Option<Component>, Stop> {
         let (update, former) = (self.update, self.former_version.clone());
         let versions = (former.as_deref(), update.version.as_str());
-        let boot = self.work.controller.boot_progress();
-        let mut progress = Progress::new(versions, self.patience, boot, has_restarted);
+        let guard = RestartGuard::new(self.work.controller.boot_progress(), self.work.is_resumed);
+        let mut progress = Progress::new(versions, self.patience, guard, has_restarted);
         loop {
             sleep(self.patience.look).await;
             let said = match self.look(&mut progress).await {

@@ -113,8 +113,16 @@ fn is_success(answer: &Answer) -> bool {
     }
 }
 
+/// A monitor can have any path, but tasks and jobs are members of their collections.
+fn is_monitor(path: &str) -> bool {
+    !matches!(
+        path.trim_end_matches('/').rsplit('/').nth(1),
+        Some("Tasks" | "Jobs")
+    )
+}
+
 /// None for an error that may be about the BMC, and not about the task.
-fn state_of(answer: &Answer, quirks: &Quirks) -> Option<TaskState> {
+fn state_of(path: &str, answer: &Answer, quirks: &Quirks) -> Option<TaskState> {
     let body = &answer.body;
     let is_other_resource =
         linked(body).is_some_and(|path| !path.contains("Task") && !path.contains("Job"));
@@ -125,7 +133,8 @@ fn state_of(answer: &Answer, quirks: &Quirks) -> Option<TaskState> {
         _ if is_gone(answer) => TaskState::Unknown,
         (202, None) => TaskState::Running,
         // In the end, a monitor gives the answer of the operation itself.
-        (200..300, None) if is_success(answer) => TaskState::Completed,
+        (200..300, None) if is_monitor(path) && is_success(answer) => TaskState::Completed,
+        (400, None) if !is_monitor(path) => TaskState::Unknown,
         (400, None) if !quirks.says_busy(body) && answer.busy_for().is_none() => {
             TaskState::Failed(answer.told())
         }
@@ -179,7 +188,7 @@ impl Redfish {
         let is_service = linked(&self.root["UpdateService"]).as_ref() == Some(&*path);
         let state = match is_service {
             true => self.state_of_service(&answer.body, &quirks),
-            false => state_of(&answer, &quirks),
+            false => state_of(path, &answer, &quirks),
         };
         state.ok_or_else(|| nonsense(answer.told()))
     }
@@ -216,7 +225,7 @@ impl Redfish {
             let Ok(answer) = self.trace_task(&mut path, &quirks).await else {
                 continue;
             };
-            match state_of(&answer, &quirks) {
+            match state_of(&path, &answer, &quirks) {
                 Some(TaskState::Running) => {}
                 Some(TaskState::Failed(why)) => return Some(why),
                 None if matches!(answer.status.as_u16(), 400 | 409 | 500) => {

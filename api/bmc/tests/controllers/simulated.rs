@@ -129,6 +129,8 @@ pub struct Simulated {
     pub http_version: http::Version,
     /// A path that it shows only with a licence.
     pub unlicensed: Option<&'static str>,
+    /// A path whose reads get a 400 that says nothing.
+    pub overloaded: Option<&'static str>,
     /// Its `WWW-Authenticate` header.
     pub challenge: Option<&'static str>,
     /// It refuses every login once it has done this many things.
@@ -383,6 +385,7 @@ impl Simulated {
             return reply;
         }
         match self.resources.get(path) {
+            _ if self.overloaded == Some(path) => Reply::error(400, "GeneralError"),
             _ if self.unlicensed == Some(path) => Reply::error(403, "OemLicenseNotPassed"),
             Some(resource) => Reply::new(200, resource.clone()).with("etag", "W/\"1\""),
             None => Reply::error(404, "ResourceMissingAtURI"),

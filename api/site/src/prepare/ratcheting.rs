@@ -7,7 +7,7 @@ use muster_input::options::{self, code_of};
 use muster_input::{lacking, missing_secret, no_value};
 use muster_render::template::options_with_token;
 use muster_storage::State;
-use muster_storage::model::{HIDDEN, Mac, Object};
+use muster_storage::model::{HIDDEN, Mac, Object, Settings};
 use muster_types::{Problem, bearer};
 use serde_json::Value;
 
@@ -96,9 +96,11 @@ fn odd_fields(object: &Object) -> Vec<Violation> {
             odd_always_sent(&subnet.always_send),
         ]
         .concat(),
-        Object::Settings(settings) => {
-            same_options_in("dhcp.", &settings.dhcp.options, &settings.dhcp.classes)
-        }
+        Object::Settings(settings) => [
+            same_options_in("dhcp.", &settings.dhcp.options, &settings.dhcp.classes),
+            odd_bmc_settings(settings),
+        ]
+        .concat(),
         Object::Bootenv(bootenv) => {
             let paths = bootenv.files.iter().map(|file| file.path.as_str());
             let twice = repeated(paths).into_iter().map(|(index, path)| {
@@ -109,6 +111,26 @@ fn odd_fields(object: &Object) -> Vec<Violation> {
         }
         _ => Vec::new(),
     }
+}
+
+fn odd_bmc_settings(settings: &Settings) -> Vec<Violation> {
+    let is_base = |text: &str| {
+        let has_scheme = text.starts_with("http://") || text.starts_with("https://");
+        has_scheme
+            && reqwest::Url::parse(text).is_ok()
+            && text
+                .chars()
+                .all(|sign| sign.is_ascii_graphic() && !"?#@".contains(sign))
+    };
+    let mut odd = Vec::new();
+    if !settings.bmc_base_url.as_deref().is_none_or(is_base) {
+        let what = "must be a URL without a login or a query, such as http://10.77.1.2:8091";
+        odd.push(("bmc_base_url".to_owned(), what.to_owned()));
+    }
+    if let Err(what) = muster_bmc::check_quirks(&settings.bmc_quirks) {
+        odd.push(("bmc_quirks".to_owned(), what));
+    }
+    odd
 }
 
 /// Items of `always_send` that are no options, or that need a request.

@@ -207,7 +207,9 @@ fn own_detail<'a>(job: &'a Job, run: &'a Run) -> &'a str {
         (RunPhase::Ready, _) => "it waits for its agent",
         (RunPhase::Running, _) if job.running_script(run).is_some() => "the script is running",
         (RunPhase::Running, Some(Work::Install(_))) => "it is being installed",
-        (RunPhase::Running, Some(Work::Power(_) | Work::Firmware(_))) => "it waits for its BMC",
+        (RunPhase::Running, Some(Work::Power(_) | Work::Bios | Work::Firmware(_))) => {
+            "it waits for its BMC"
+        }
         (RunPhase::Running, _) => "it is restarting",
         _ => run.message(),
     }

@@ -33,8 +33,10 @@ pub async fn plan(
         bootenv: bootenv.clone(),
         attempts: order.attempts,
     })?];
+    let virtual_media = order.virtual_media
+        || order.power && cluster.read(|state| state.boots_by_virtual_media(machine));
     if batch.is_some() {
-        let netboot = PowerCommand::netboot(machine, order.virtual_media, batch.cloned());
+        let netboot = PowerCommand::netboot(machine, virtual_media, batch.cloned());
         redfish::check(app, rights, &netboot)?;
         commands.push(allowed(netboot.into())?);
     }
@@ -49,7 +51,7 @@ pub async fn plan(
         commands.retain(|command| !matches!(command, Command::OrderInstall { .. }));
     }
     let mut plan = Plan::new(record, commands);
-    if order.virtual_media {
+    if virtual_media {
         boot_iso::check(app, machine).await?;
     } else {
         plan.warnings = dhcp_notes::before_install(cluster, rights, machine, bootenv);

@@ -146,7 +146,10 @@ pub async fn undelete(
     let answer = restore
         .over(present.as_ref().map(|record| (&record.object, read)))
         .await?;
-    if let (true, Object::Machine(machine)) = (with_secrets, &restore.earlier.object) {
+    if let Object::Machine(machine) = &restore.earlier.object
+        && with_secrets
+        && caller.dry_run.is_none()
+    {
         let command = LifecycleCommand::RestoreDisk {
             machine: machine.uuid,
         };

@@ -138,7 +138,9 @@ fn needs_present_agent(job: &Job, run: &Run) -> bool {
             Work::Task(_) if step.delegate.is_some() => {}
             Work::Approve(_) => {}
             Work::Task(_) | Work::Reboot => return true,
-            Work::Install(_) | Work::Boot(_) | Work::Power(_) | Work::Firmware(_) => return false,
+            Work::Install(_) | Work::Boot(_) | Work::Power(_) | Work::Bios | Work::Firmware(_) => {
+                return false;
+            }
         }
     }
     false

@@ -55,7 +55,7 @@ async fn show(
         .open(&app.cluster, &machine, REQUEST_WAIT)
         .await;
     let session = session.map_err(conflict)?;
-    let present = session.bios().await.map_err(conflict)?;
+    let (present, pending) = session.bios().await.map_err(conflict)?;
     let names = BTreeSet::from_iter(present.keys().chain(wanted.keys()));
     let settings = names.into_iter().map(|name| {
         let (value, wanted) = (present.get(name), wanted.get(name));
@@ -63,7 +63,8 @@ async fn show(
             name: name.clone(),
             value: value.cloned().unwrap_or_default(),
             wanted: wanted.cloned().unwrap_or_default(),
-            differs: wanted.is_some() && wanted != value,
+            pending: pending.get(name).cloned(),
+            differs: wanted.is_some() && (wanted != value || pending.contains_key(name)),
         }
     });
     Ok(Json(Bios {

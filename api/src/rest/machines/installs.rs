@@ -79,6 +79,11 @@ async fn order(
         bootenv: bootenv.clone(),
         attempts,
     };
+    let virtual_media = virtual_media
+        || power
+            && app
+                .cluster
+                .read(|state| state.boots_by_virtual_media(machine));
     let netboot = PowerCommand::netboot(machine, virtual_media, None);
     super::redfish::check(&app, caller.rights(), &netboot)?;
     let command = match power || virtual_media {

@@ -214,7 +214,7 @@ async fn set_bmc(
         protocol,
         certificate: certificate.or(kept),
         password_sealed: None,
-        ssh: None,
+        ..Bmc::default()
     };
     if let Some(wrong) = bmc.against().into_iter().next() {
         return Err(app

@@ -1,7 +1,9 @@
 //! Shutdowns, BIOS settings and firmware updates, from the command line to the BMC.
 
 use anyhow::{Result, ensure};
+use muster_chaos::lab::controllers::ADDRESS;
 use muster_chaos::lab::wait_until;
+use serde_json::Value;
 
 use super::{ended, fails_with, has_done, machines, with_controllers};
 use crate::BOOT;
@@ -74,5 +76,110 @@ fn a_new_leader_follows_a_flash_and_nothing_cuts_the_power() -> Result<()> {
         machines(cluster, UPDATE)?.ok()?;
         machines(cluster, "power off p0")?.ok()?;
         has_done(controllers, 0, &["flash", "off"])
+    })
+}
+
+#[test]
+#[ignore = "needs the lab"]
+fn a_new_leader_cleans_up_after_a_cancelled_bios_change() -> Result<()> {
+    with_controllers(3, 1, |cluster, controllers| {
+        controllers.get(0).is_on = true;
+        controllers.get(0).hangs_at = Some("shutdown");
+        cluster.transfer(2)?;
+        cluster.apply(&controllers.machines())?;
+        cluster.apply("kind: profile\nname: global\nparams: {bios-settings: {Sriov: true}}\n")?;
+        machines(cluster, "bios apply p0 --no-wait")?.ok()?;
+        wait_until("the shutdown", BOOT, || {
+            Ok(controllers.get(0).hangs_at.is_none().then_some(()))
+        })?;
+        let settings = || machines(cluster, "bios get p0")?.json::<Value>();
+        ensure!(settings()?[0]["pending"] == true);
+        machines(cluster, "power cancel p0")?.ok()?;
+        cluster.node(2).kill()?;
+        wait_until("the machine to run again", BOOT, || {
+            Ok(controllers.get(0).is_on.then_some(()))
+        })?;
+        let after = settings()?;
+        ensure!(
+            after[0]["value"] == false && after[0]["pending"].is_null(),
+            "{after}"
+        );
+        ensure!(ended(cluster, "p0")?["phase"] == "cancelled");
+        has_done(controllers, 0, &["bios", "shutdown", "bios", "on"])
+    })
+}
+
+#[test]
+#[ignore = "needs the lab"]
+fn a_bmc_gets_the_address_from_which_it_is_reached_or_that_of_the_settings() -> Result<()> {
+    with_controllers(1, 2, |cluster, controllers| {
+        let host = cluster.node(1).host();
+        host.run("ip", &["address", "add", "10.77.0.251/32", "dev", "eth0"])?;
+        host.run(
+            "ip",
+            &[
+                "route",
+                "add",
+                &ADDRESS.to_string(),
+                "dev",
+                "eth0",
+                "src",
+                "10.77.0.251",
+            ],
+        )?;
+        cluster.apply(&controllers.machines())?;
+        let image_url = |number| {
+            machines(
+                cluster,
+                &format!(
+                    "firmware update p{number} --artifact kernel --component nic --to 2 --no-wait"
+                ),
+            )?
+            .ok()?;
+            wait_until("the update to start", BOOT, || {
+                Ok(controllers.get(number).maintenance.image.clone())
+            })
+        };
+        let url = image_url(0)?;
+        ensure!(url.starts_with("http://10.77.0.251:"), "{url}");
+        cluster
+            .apply("kind: settings\nname: cluster\nbmc_base_url: https://boot.example.org/\n")?;
+        let url = image_url(1)?;
+        ensure!(url.starts_with("https://boot.example.org/sha256/"), "{url}");
+        Ok(())
+    })
+}
+
+#[test]
+#[ignore = "needs the lab"]
+fn a_bmc_without_polling_is_asked_only_by_a_check_which_changes_nothing() -> Result<()> {
+    with_controllers(1, 2, |cluster, controllers| {
+        cluster.apply(
+            &controllers
+                .machines()
+                .replacen("bmc: {", "bmc: {no_polling: true, ", 1),
+        )?;
+        wait_until("the poll of the other BMC to be stored", BOOT, || {
+            let power: Value = machines(cluster, "power status p1 --cached")?.json()?;
+            Ok(power["state"].is_string().then_some(()))
+        })?;
+        ensure!(controllers.get(0).logins == 0);
+
+        let file = cluster.lab().dir().join("bmc.json");
+        let rows: Vec<Value> =
+            machines(cluster, &format!("bmc check p0 --save {}", file.display()))?.json()?;
+        for (feature, support) in [("power", "yes"), ("virtual_media", "no")] {
+            ensure!(
+                rows.iter()
+                    .any(|row| row["feature"] == feature && row["support"] == support),
+                "{rows:?}"
+            );
+        }
+        let saved = std::fs::read_to_string(file)?;
+        ensure!(
+            saved.contains("PowerState") && !saved.contains(&controllers.get(0).serial),
+            "{saved}"
+        );
+        has_done(controllers, 0, &[])
     })
 }

@@ -44,7 +44,7 @@ pub async fn run(context: &Context, command: BiosCommand) -> Result<(), Error> {
             let settings = read(context, &machine).await?.settings;
             context.printer.list(
                 settings.iter().map(to_json).collect(),
-                &["name", "value", "wanted"],
+                &["name", "value", "wanted", "pending"],
             )
         }
         BiosCommand::Diff {
@@ -91,9 +91,17 @@ async fn diff(context: &Context, machines: &[String]) -> Result<(), Error> {
                 eprintln!("muster: {machine} has no param `{BIOS_PARAM}`");
             }
             Ok(bios) => {
+                for setting in bios.settings.iter().filter(|setting| !setting.differs) {
+                    if let Some(pending) = &setting.pending {
+                        eprintln!(
+                            "muster: warning: {machine}: `{}` becomes {pending} at the next restart",
+                            setting.name.escape_debug()
+                        );
+                    }
+                }
                 let differing = bios.settings.iter().filter(|setting| setting.differs);
                 rows.extend(differing.map(|setting| {
-                    json!({"machine": bios.machine, "name": setting.name, "value": setting.value, "wanted": setting.wanted})
+                    json!({"machine": bios.machine, "name": setting.name, "value": setting.value, "wanted": setting.wanted, "pending": setting.pending})
                 }));
             }
             Err(error) if machines.len() == 1 => return Err(error.into()),
@@ -107,7 +115,7 @@ async fn diff(context: &Context, machines: &[String]) -> Result<(), Error> {
     if differs || context.printer.for_programs() {
         context
             .printer
-            .list(rows, &["machine", "name", "value", "wanted"])?;
+            .list(rows, &["machine", "name", "value", "wanted", "pending"])?;
     }
     match (unread, differs) {
         (0, false) => Ok(()),

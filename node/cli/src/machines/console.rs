@@ -31,7 +31,7 @@ pub struct ConsoleOptions {
     /// Print the last recorded screen, without connecting.
     #[arg(long, conflicts_with = "log")]
     screen: bool,
-    /// Take the console from a user who is typing, or from another program that has it by IPMI.
+    /// Take the console from a user who is typing, or from another program that has it.
     #[arg(long, conflicts_with_all = ["log", "screen"])]
     take_over: bool,
 }

@@ -80,6 +80,20 @@ pub enum PowerCommand {
         /// What it has learned.
         note: ChangeNote,
     },
+    /// A node asks for the turn to send a step of a clean-up. Since schema 8, as is the next command.
+    TakeForCleanup {
+        /// The node, with the revision of the action that is cleaned up.
+        by: Claimant,
+        /// `configure` or `on`.
+        step: PowerStep,
+    },
+    /// A node has finished a clean-up, or has given up.
+    EndCleanup {
+        /// The node.
+        by: Claimant,
+        /// Why it has given up.
+        failure: Option<String>,
+    },
     /// A person says that no firmware is being flashed, so that the machine can be powered off again.
     ConfirmFlashEnded {
         /// The machine.

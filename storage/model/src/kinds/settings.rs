@@ -145,6 +145,19 @@ pub struct Settings {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(extend("examples" = [7]), transform = kept_by_put)]
     pub deleted_secrets_days: Option<u16>,
+    /// The URL at which BMCs reach the boot port, for images and ISOs. Default: the virtual IP of the network by which the
+    /// leader reaches a BMC, or else its own address there.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(extend("examples" = ["https://boot.example.org"]), transform = kept_by_put)]
+    pub bmc_base_url: Option<String>,
+    /// What some BMCs need besides the built-in quirks, or in place of them. See docs/reference/bmc-quirks.md.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(extend("examples" = [[{"vendor": "Acme", "cd_target": "UsbCd"}]]), transform = kept_by_put)]
+    pub bmc_quirks: Vec<serde_json::Value>,
+    /// Do not poll any BMC for its power state, health and firmware.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[schemars(extend("examples" = [true]), transform = kept_by_put)]
+    pub no_bmc_polling: bool,
 }
 
 /// How much space artifacts may use, and how nodes check and remove them.
@@ -314,6 +327,9 @@ impl Default for Settings {
             tftp_mtu: None,
             reservations_without_quorum: false,
             deleted_secrets_days: None,
+            bmc_base_url: None,
+            bmc_quirks: Vec::new(),
+            no_bmc_polling: false,
         }
     }
 }

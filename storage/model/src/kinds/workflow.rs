@@ -35,7 +35,7 @@ pub struct Workflow {
     pub always: Vec<WorkflowStep>,
 }
 
-/// One step. It has one of `task`, `workflow`, `install`, `boot`, `reboot`, `power`, `firmware` and `approve`. In place of a name,
+/// One step. It has one of `task`, `workflow`, `install`, `boot`, `reboot`, `power`, `bios`, `firmware` and `approve`. In place of a name,
 /// `$NAME` takes the value of a param; an empty one leaves the step out.
 ///
 /// With `on`, `one` or `at_once` it is a group: it begins when all machines have done the steps before it, and the
@@ -67,6 +67,10 @@ pub struct WorkflowStep {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(extend("examples" = ["off"]))]
     pub power: Option<PowerAction>,
+    /// Gives the machine the BIOS settings of its param `bios-settings`, and restarts it if they differ.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[schemars(extend("examples" = [true]))]
+    pub bios: bool,
     /// Updates firmware through the machine's BMC, and restarts the machine if the update needs it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub firmware: Option<FirmwareUpdate>,
@@ -128,13 +132,18 @@ impl WorkflowStep {
     }
 
     fn against(&self, at: &str, syntax: SelectorSyntax) -> Vec<Rejection> {
-        let built_in = [self.reboot, self.power.is_some(), self.approve.is_some()];
+        let built_in = [
+            self.reboot,
+            self.bios,
+            self.power.is_some(),
+            self.approve.is_some(),
+        ];
         let count = self.names().count() + built_in.into_iter().filter(|it| *it).count();
         let waits = self.reboot || self.install.is_some() || self.boot.is_some();
         let timeout = format!("{at}.timeout_secs");
         let found = [
             (count != 1).then(|| {
-                invalid(at, "must have exactly one of task, workflow, install, boot, reboot, power, firmware and approve")
+                invalid(at, "must have exactly one of task, workflow, install, boot, reboot, power, bios, firmware and approve")
             }),
             self.check_at_once().err().map(|why| invalid(&format!("{at}.at_once"), &why)),
             self.power.is_some_and(|action| !action.is_plain()).then(|| {

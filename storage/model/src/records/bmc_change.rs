@@ -7,6 +7,8 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
+use crate::Revision;
+
 /// BIOS settings, by the vendor's names.
 pub type BiosSettings = BTreeMap<String, Value>;
 
@@ -49,6 +51,33 @@ pub enum ChangeNote {
     Task(String),
     /// The flash was seen to end, or has never begun.
     FlashEnded,
+    /// The component had this version before its update. Since schema 8.
+    FormerVersion(String),
+}
+
+/// What a failed or cancelled power action may have left behind. Since schema 8.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Cleanup {
+    /// The revision of that action.
+    pub order: Revision,
+    /// The BIOS settings that may still be pending.
+    pub bios: BiosSettings,
+    /// The path of the BMC's task for them.
+    pub task: Option<String>,
+    /// Whether the ISO may be in the virtual drive.
+    pub media: bool,
+    /// Whether the machine was running, and may be off now.
+    pub power_on: bool,
+    /// Whether its OS may still be shutting down.
+    pub awaits_off: bool,
+}
+
+impl Cleanup {
+    /// Whether there is anything to do.
+    pub fn is_needed(&self) -> bool {
+        !self.bios.is_empty() || self.media || self.power_on
+    }
 }
 
 /// Whether a BIOS setting may hold a password or its hash. Muster neither shows nor sets these.

@@ -185,6 +185,19 @@ pub struct PoolExit {
 }
 
 impl Pooled {
+    /// Whether its release has no job yet, because a firmware update runs.
+    pub fn is_release_deferred(&self) -> bool {
+        self.phase == PoolPhase::Releasing && self.job.is_none()
+    }
+
+    /// Keeps such a release from starting by itself.
+    pub(crate) fn stop_deferred_release(&mut self) {
+        if self.is_release_deferred() {
+            self.phase = PoolPhase::Failed;
+            "it was stopped while it waited for a firmware update".clone_into(&mut self.why);
+        }
+    }
+
     /// Whether a claim has it.
     pub fn is_held(&self) -> bool {
         self.phase == PoolPhase::Held

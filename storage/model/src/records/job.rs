@@ -15,7 +15,9 @@ use serde_json::Value;
 use uuid::Uuid;
 
 use crate::command::Actor;
-use crate::{FirmwareUpdate, PowerAction, Revision, Sealed, SelectorSyntax, Task, Timestamp};
+use crate::{
+    FirmwareUpdate, LOCAL, PowerAction, Revision, Sealed, SelectorSyntax, Task, Timestamp,
+};
 
 /// One run of a task or a workflow on some machines, as it was ordered. It never changes.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -158,6 +160,8 @@ pub enum Work {
     Approve(String),
     /// Updates firmware. Since schema 7.
     Firmware(Box<FirmwareUpdate>),
+    /// Applies the wanted BIOS settings. Since schema 8.
+    Bios,
 }
 
 /// How far a job has come.
@@ -354,10 +358,18 @@ impl Job {
 
     /// Whether a step uses the controller of the machine.
     pub fn needs_power(&self, step: usize) -> bool {
-        match self.work(step) {
-            Some(Work::Power(_) | Work::Firmware(_)) => true,
-            Some(Work::Install(_) | Work::Boot(_)) => self.power,
-            _ => false,
+        self.power_action(step).is_some()
+    }
+
+    /// The power action that a step orders.
+    pub fn power_action(&self, step: usize) -> Option<PowerAction> {
+        match self.work(step)? {
+            Work::Power(action) => Some(*action),
+            Work::Bios => Some(PowerAction::Bios),
+            Work::Firmware(_) => Some(PowerAction::Firmware),
+            Work::Boot(bootenv) if bootenv == LOCAL => self.power.then_some(PowerAction::Cycle),
+            Work::Install(_) | Work::Boot(_) => self.power.then_some(PowerAction::Netboot),
+            Work::Task(_) | Work::Reboot | Work::Approve(_) => None,
         }
     }
 }
@@ -376,6 +388,7 @@ impl fmt::Display for Work {
             Self::Install(bootenv) => write!(f, "install {bootenv}"),
             Self::Boot(bootenv) => write!(f, "boot {bootenv}"),
             Self::Firmware(update) => write!(f, "firmware {update}"),
+            Self::Bios => f.write_str("bios"),
             Self::Reboot => f.write_str("reboot"),
             Self::Power(action) => write!(f, "power {action}"),
             Self::Approve(question) => write!(f, "approve: {question}"),

@@ -9,7 +9,7 @@ use uuid::Uuid;
 use super::bmc_change::BmcChange;
 use super::hardware::{is_same_uuid, real_serial, real_uuid};
 use crate::command::Actor;
-use crate::{Ended, NodeId, Revision, Timestamp};
+use crate::{Cleanup, Ended, NodeId, Revision, Timestamp};
 
 /// What the cluster knows of the power of a machine that has a controller.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -35,6 +35,9 @@ pub struct Power {
     /// Whether its iPXE ISO may be in the virtual drive. Since schema 7.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_media: bool,
+    /// What the leader still has to undo. Since schema 8.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cleanup: Option<Cleanup>,
 }
 
 /// Whether a machine is on.
@@ -112,6 +115,12 @@ pub struct PowerOrder {
     /// The path of the BMC's task for this change. Since schema 7.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub task: Option<String>,
+    /// The version that its update replaces. Since schema 8, as is the next field.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub former_version: Option<String>,
+    /// Whether it has stopped a running machine that it means to start again.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_powered_off: bool,
 }
 
 /// The orders of one command for many machines.
@@ -238,6 +247,11 @@ impl Batch {
 }
 
 impl PowerAction {
+    /// Whether the machine is meant to be off afterwards.
+    pub fn ends_off(self) -> bool {
+        matches!(self, Self::Off | Self::Shutdown)
+    }
+
     /// Whether its name is all that a request needs.
     pub fn is_plain(self) -> bool {
         !matches!(self, Self::Bios | Self::Firmware | Self::Eject)
@@ -281,6 +295,16 @@ impl Power {
     /// Its order, if that has not ended.
     pub fn open_order(&self) -> Option<&PowerOrder> {
         self.order.as_ref().filter(|it| it.ended.is_none())
+    }
+
+    /// Its clean-up, if that may run now. It comes before the next action, unless that one is to stop the machine.
+    pub fn due_cleanup(&self) -> Option<&Cleanup> {
+        let must_wait = self
+            .open_order()
+            .is_some_and(|order| order.step.is_some() || order.action.ends_off());
+        self.cleanup
+            .as_ref()
+            .filter(|_| !must_wait && !self.may_flash)
     }
 
     /// Whether its latest order is of this batch.

@@ -233,10 +233,11 @@ impl State {
         match self.pooled(uuid).filter(|it| it.phase != PoolPhase::Free) {
             // The row stays, or the next offer would make the machine free.
             Some(unclean) => {
-                let withdrawn = Pooled {
+                let mut withdrawn = Pooled {
                     is_withdrawn: true,
                     ..unclean.clone()
                 };
+                withdrawn.stop_deferred_release();
                 self.write_pooled(context, withdrawn);
             }
             None => self.leave_pool(context, uuid),

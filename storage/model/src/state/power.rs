@@ -90,22 +90,7 @@ impl State {
                 action,
                 batch,
             } => self.order_power(context, *machine, *action, batch.as_ref())?,
-            PowerCommand::Cancel { machine } => {
-                let name = &self.named_machine(*machine)?.name;
-                if self.power(*machine).and_then(Power::open_order).is_none() {
-                    return Err(Rejection::Conflict(format!(
-                        "machine `{name}` has no pending power action"
-                    )));
-                }
-                if self.may_flash(*machine) {
-                    self.check_no_flash(*machine)?;
-                }
-                self.cancel_power(
-                    context,
-                    *machine,
-                    &format!("{} cancelled it", context.actor.0),
-                );
-            }
+            PowerCommand::Cancel { machine } => self.cancel_on_request(context, *machine)?,
             PowerCommand::Take { by, step, identity } => {
                 self.take_turn(context, by, *step, identity)?
             }
@@ -393,6 +378,32 @@ impl State {
         );
     }
 
+    /// Cancels the open order, or else the start that a clean-up owes.
+    fn cancel_on_request(&mut self, context: Context<'_>, machine: Uuid) -> Result<(), Rejection> {
+        let (name, mut power) = (
+            &self.named_machine(machine)?.name,
+            self.power_or_blank(machine),
+        );
+        if power.open_order().is_none() {
+            if !cleanup::drop_start(&mut power) {
+                return Err(Rejection::Conflict(format!(
+                    "machine `{name}` has no pending power action"
+                )));
+            }
+            self.write_power(context, power);
+            return Ok(());
+        }
+        if power.may_flash {
+            self.check_no_flash(machine)?;
+        }
+        self.cancel_power(
+            context,
+            machine,
+            &format!("{} cancelled it", context.actor.0),
+        );
+        Ok(())
+    }
+
     /// Cancels the order of a machine, if it has an open one. A firmware update that was sent is followed to its end.
     pub(super) fn cancel_power(&mut self, context: Context<'_>, machine: Uuid, why: &str) {
         if !self.may_flash(machine) {
@@ -473,7 +484,17 @@ impl State {
                 self.forget_health(machine);
                 self.put(RowKey::Power(machine), None);
             }
-            Some(_) if old_place != new_place => self.forget_controller(context, machine),
+            Some(_) if old_place != new_place => {
+                self.forget_controller(context, machine);
+                // The clean-up was for the former BMC.
+                self.write_power(
+                    context,
+                    Power {
+                        cleanup: None,
+                        ..self.power_or_blank(machine)
+                    },
+                );
+            }
             Some(known) if after != before => self.write_power(
                 context,
                 Power {
@@ -497,6 +518,7 @@ impl State {
             turn,
             may_flash,
             has_media,
+            cleanup,
             ..
         } = self.power_or_blank(machine);
         self.write_power(
@@ -507,6 +529,7 @@ impl State {
                 turn,
                 may_flash,
                 has_media,
+                cleanup,
                 ..Power::default()
             },
         );

@@ -285,6 +285,16 @@ impl Bmc {
         if found.is_empty() {
             found.extend(self.place().err().map(|why| invalid("bmc.address", &why)));
         }
+        if self.virtual_media
+            && self
+                .place()
+                .is_ok_and(|place| place.protocol == Some(BmcProtocol::Ipmi))
+        {
+            found.push(invalid(
+                "bmc.virtual_media",
+                "needs Redfish, but the BMC is used by IPMI",
+            ));
+        }
         found.extend(self.ssh.as_deref().and_then(BmcSsh::against));
         found
     }

@@ -3,7 +3,9 @@
 use muster_model::PowerPhase::{Done, Failed, Running, Unknown};
 use muster_model::access::Rights;
 use muster_model::command::{Actor, Claimant, PowerCommand};
-use muster_model::{BmcChange, ChangeNote, Command, ObjectKind, PowerAction, PowerStep, Turn};
+use muster_model::{
+    BmcChange, ChangeNote, Cleanup, Command, ObjectKind, PowerAction, PowerStep, Turn,
+};
 use serde_json::{Value, json};
 use uuid::Uuid;
 
@@ -227,4 +229,148 @@ fn the_end_of_an_install_ejects_its_iso_and_blocks_no_other_action() {
     world.run(order(machine, PowerAction::Off));
     let recorded = world.recorded(muster_model::journal::Stream::Audit);
     assert_eq!(recorded, "power.cancelled power.ordered");
+}
+
+/// BIOS settings were cancelled while the OS was shutting down. Returns the node that is about to clean up.
+fn cancelled_bios() -> (World, Claimant) {
+    let (mut world, machine) = world();
+    world.run(change(machine, json!({"bios": {"BootMode": "Legacy"}})));
+    let by = world.take(world.node(1, machine), PowerStep::Configure);
+    world.take(by, PowerStep::Shutdown);
+    world.run(PowerCommand::Cancel { machine });
+    let next = world.node(2, machine);
+    world.refuses(cleanup_turn(next, PowerStep::Configure), "is using the BMC");
+    world.pass(Turn::KEPT_SECS);
+    world.reload();
+    (world, next)
+}
+
+fn cleanup_turn(by: Claimant, step: PowerStep) -> PowerCommand {
+    PowerCommand::TakeForCleanup { by, step }
+}
+
+fn due_cleanup(world: &World) -> Option<Cleanup> {
+    world
+        .state
+        .due_cleanups()
+        .next()
+        .map(|(_, cleanup)| cleanup.clone())
+}
+
+#[test]
+fn a_cancelled_bios_change_is_withdrawn_and_the_machine_runs_again() {
+    let (mut world, by) = cancelled_bios();
+    let cleanup = due_cleanup(&world).unwrap();
+    assert!(cleanup.bios.contains_key("BootMode") && cleanup.power_on && cleanup.awaits_off);
+    world.refuses(cleanup_turn(by, PowerStep::Off), "may not send");
+    world.run(cleanup_turn(by, PowerStep::On));
+    let by = Claimant {
+        turn: Some(world.state.revision()),
+        ..by
+    };
+    world.run(PowerCommand::EndCleanup {
+        by,
+        failure: Some("no answer".into()),
+    });
+    assert_eq!(world.alerts(), ["power_failed"]);
+    assert_eq!(due_cleanup(&world), None);
+    assert_eq!(world.last_order(by.machine).action, PowerAction::Bios);
+}
+
+#[test]
+fn a_requested_power_off_comes_first_and_the_machine_stays_off() {
+    let (mut world, by) = cancelled_bios();
+    world.run(order(by.machine, PowerAction::Off));
+    assert_eq!(due_cleanup(&world), None);
+    world.run(report(world.node(1, by.machine), Done));
+    world.refuses(cleanup_turn(by, PowerStep::On), "may not send");
+    world.run(cleanup_turn(by, PowerStep::Configure));
+}
+
+#[test]
+fn nothing_is_cleaned_up_while_a_flash_may_run_or_after_a_restore() {
+    let (mut world, by) = cancelled_bios();
+    world.run(update(by.machine));
+    let flasher = world.take(world.node(1, by.machine), PowerStep::Flash);
+    world.run(report(flasher, Unknown));
+    world.refuses(cleanup_turn(by, PowerStep::Configure), "may not send");
+
+    let (mut world, _) = cancelled_bios();
+    world.restore();
+    world.run(PowerCommand::Resume);
+    assert_eq!(due_cleanup(&world), None);
+}
+
+#[test]
+fn a_job_sets_the_bios_and_boots_by_the_virtual_media_of_its_machine() {
+    for (step, expected) in [
+        (json!({"bios": true}), json!({"bios": {"Sriov": "On"}})),
+        (json!({"power": "netboot"}), json!("virtual_media")),
+    ] {
+        let (mut world, _) = world();
+        let mut bmc = bmc("10.0.1.2");
+        bmc["virtual_media"] = true.into();
+        world.put("machine", json!({"name": "m2", "macs": [mac(2)], "bmc": bmc, "params": {"bios-settings": {"Sriov": "On"}}}));
+        let machine = world.uuid("m2");
+        run_workflow(&mut world, machine, step);
+        assert_eq!(json!(world.last_order(machine).change), expected);
+        world.run(report(world.node(1, machine), Done));
+        assert!(world.state.open_run(machine).is_none());
+    }
+}
+
+#[test]
+fn the_start_is_still_owed_after_an_action_that_had_nothing_to_do_and_can_be_cancelled() {
+    let (mut world, Claimant { machine, .. }) = cancelled_bios();
+    world.run(order(machine, PowerAction::On));
+    world.run(report(world.node(1, machine), Done));
+    world.run(PowerCommand::Forget { machine });
+    assert!(due_cleanup(&world).is_some_and(|cleanup| cleanup.power_on && cleanup.awaits_off));
+    world.run(PowerCommand::Cancel { machine });
+    assert!(due_cleanup(&world).is_some_and(|cleanup| !cleanup.power_on));
+}
+
+#[test]
+fn no_cleanup_starts_a_machine_into_an_install_whose_boot_was_cancelled() {
+    for ends_install in [false, true] {
+        let (mut world, machine) = world();
+        world.run(install(machine));
+        world.run(order(machine, PowerAction::Netboot));
+        world.take(world.node(1, machine), PowerStep::Off);
+        match ends_install {
+            true => world.run(Command::CancelInstall { machine }),
+            false => world.run(PowerCommand::Cancel { machine }),
+        }
+        assert_eq!(due_cleanup(&world).is_some(), ends_install);
+    }
+}
+
+#[test]
+fn only_administrators_choose_what_bmcs_fetch_and_run() {
+    let (mut world, _) = world();
+    world.put("role", json!({"name": "r", "rules": [{"verbs": ["write", "power"], "kinds": ["settings", "machines"]}]}));
+    world.put("user", json!({"name": "ann", "roles": ["r"]}));
+    let with_command = |command: Option<&str>| {
+        let mut machine = json!(world.state.machine("m1"));
+        machine["bmc"]["ssh"] =
+            json!({"vendor": "dell", "host_key": "a b", "start_command": command});
+        json!({"machine": machine})
+    };
+    for (object, is_allowed) in [
+        (json!({"settings": {"no_bmc_polling": true}}), true),
+        (json!({"settings": {"bmc_base_url": "http://a"}}), false),
+        (
+            json!({"settings": {"bmc_quirks": [{"vendor": "a"}]}}),
+            false,
+        ),
+        (with_command(None), true),
+        (with_command(Some("reset")), false),
+    ] {
+        let put =
+            serde_json::from_value(json!({"put": {"object": object, "mode": "apply"}})).unwrap();
+        let checked = Rights::of_user(&world.state, "ann")
+            .unwrap()
+            .check(&world.state, &put);
+        assert_eq!(checked.is_ok(), is_allowed, "{object}");
+    }
 }

@@ -180,6 +180,11 @@ fn recorded_installs(state: &State) -> Vec<ConsoleId> {
     }
     let installs = state
         .powers()
+        .filter(|power| {
+            state
+                .machine_with_uuid(power.machine)
+                .is_some_and(|machine| machine.has_real_bmc())
+        })
         .filter_map(|power| state.active_install(power.machine));
     let mut installs = Vec::from_iter(installs.filter(|install| !install.is_suspended()));
     installs.sort_by_key(|install| (install.phase != InstallPhase::Open, install.order));

@@ -147,3 +147,19 @@ async fn a_clean_up_waits_for_a_shutdown_that_is_under_way() {
     })
     .await;
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_machine_whose_values_cannot_be_withdrawn_stays_off() {
+    let bench = Bench::start(Lenovo.build()).await;
+    let cleanup = Cleanup {
+        power_on: true,
+        ..cancel_legacy(&bench).await
+    };
+    bench.switch_off();
+    bench.controller().system()["Bios"] = Value::Null;
+    has_failed(
+        &bench.clean_up(&cleanup, &Source::default()).await,
+        "was not powered on",
+    );
+    assert_eq!(bench.boots(), []);
+}

@@ -244,3 +244,10 @@ async fn the_simulated_machine_notices_a_power_cut_during_its_flash() {
     Update::of(&bench, Kind::Bmc).lose_leader(&bench).await;
     bench.order(muster_model::PowerAction::Off).await;
 }
+
+#[tokio::test(start_paused = true)]
+async fn an_error_while_reading_a_job_does_not_end_its_flash() {
+    let bench = Bench::start(Lenovo.build()).await;
+    bench.controller().overloaded = Some(JOB);
+    Update::of(&bench, Kind::Bmc).succeeds(&bench).await;
+}

@@ -5,8 +5,9 @@ use super::{Check, Denied};
 use crate::access::{Scope, Target, Verb};
 use crate::{Object, Role, Subnet6, Token, User};
 
-/// The settings that only administrators change: they decide who gets in, what is recorded, or when the schema is raised.
-const ADMIN_SETTINGS: [&str; 9] = [
+/// The settings that only administrators change: they decide who gets in, what is recorded, what BMCs are sent, or when
+/// the schema is raised.
+const ADMIN_SETTINGS: [&str; 11] = [
     "finalize_after_secs",
     "browser_origins",
     "default_roles",
@@ -16,6 +17,8 @@ const ADMIN_SETTINGS: [&str; 9] = [
     "journal",
     "syslog",
     "service_addresses",
+    "bmc_base_url",
+    "bmc_quirks",
 ];
 
 impl Check<'_> {
@@ -49,6 +52,9 @@ impl Check<'_> {
             Object::Subnet6(subnet) if self.changes_virtual_ip(verb, subnet) => {
                 "service_address: you may not change a virtual IP".to_owned()
             }
+            _ if self.sets_bmc_command(object) => {
+                "bmc.ssh: the BMC runs these commands with the stored password".to_owned()
+            }
             _ => return Ok(()),
         };
         Err(Denied::because(
@@ -56,6 +62,22 @@ impl Check<'_> {
             &Target::object(self.state, object),
             format!("{why}; ask an administrator"),
         ))
+    }
+
+    fn sets_bmc_command(&self, object: &Object) -> bool {
+        let commands = |object: &Object| {
+            let ssh = object.bmc().and_then(|bmc| bmc.ssh.as_ref());
+            ssh.map(|ssh| [ssh.start_command.clone(), ssh.kill_command.clone()])
+                .unwrap_or_default()
+        };
+        let stored = self.state.object(object.kind(), &object.key());
+        let stored = stored
+            .map(|record| commands(&record.object))
+            .unwrap_or_default();
+        commands(object)
+            .into_iter()
+            .zip(stored)
+            .any(|(new, old)| new.is_some() && new != old)
     }
 
     /// A virtual IP is in the certificate of each node, and can be taken from another host.

@@ -185,6 +185,7 @@ impl Check<'_> {
             }
             verbs.extend((sets_bmc || job.needs_power(number)).then_some(Verb::Power));
             verbs.extend(matches!(step.work, Work::Install(_)).then_some(Verb::Install));
+            verbs.extend(matches!(step.work, Work::Bios).then_some(Verb::Firmware));
             if let Work::Firmware(update) = &step.work {
                 verbs.insert(Verb::Firmware);
                 self.names(&Reference::needed(ObjectKind::Artifact, &update.artifact))?;

@@ -34,7 +34,7 @@ impl State {
             params: params
                 .map(|(name, value)| (name.to_owned(), value.as_str().into()))
                 .into(),
-            power: machine.bmc.is_some(),
+            power: self.can_be_restarted(machine),
             ..JobOrder::default()
         })
     }

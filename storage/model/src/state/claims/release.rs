@@ -138,10 +138,7 @@ impl State {
             self.put(RowKey::Report(machine), Some(Row::Report(report)));
         }
         self.take_from_claim(context, &pooled)?;
-        let (phase, job, why) = match self.order_release(context, &pooled) {
-            Ok(job) => (PoolPhase::Releasing, Some(job), String::new()),
-            Err(why) => (PoolPhase::Failed, None, in_one_line(&why)),
-        };
+        let (phase, job, why) = self.start_or_defer_release(context, &pooled);
         let released = Pooled {
             phase,
             job,
@@ -166,12 +163,63 @@ impl State {
             };
             self.write_pooled(context, begun);
         }
-        self.write_release(context, released.clone());
-        // A job whose steps are all skipped has ended already, and never moves.
-        if let Some(job) = job {
-            self.follow_release(context, job, released);
-        }
+        self.write_started_release(context, released);
         Ok(())
+    }
+
+    /// The phase of a release, its job, and why it has none.
+    fn start_or_defer_release(
+        &mut self,
+        context: Context<'_>,
+        pooled: &Pooled,
+    ) -> (PoolPhase, Option<u64>, String) {
+        if self.supports(Feature::PowerCleanup) && self.has_open_update(pooled.machine) {
+            return (
+                PoolPhase::Releasing,
+                None,
+                "it waits for the end of a firmware update".to_owned(),
+            );
+        }
+        match self.order_release(context, pooled) {
+            Ok(job) => (PoolPhase::Releasing, Some(job), String::new()),
+            Err(why) => (PoolPhase::Failed, None, in_one_line(&why)),
+        }
+    }
+
+    /// Starts the releases whose firmware updates the present proposal has ended.
+    fn start_deferred_releases(&mut self, context: Context<'_>) {
+        let changed = self
+            .changes
+            .iter()
+            .filter_map(|change| match &change.subject {
+                Subject::Power(power) => Some(power.machine),
+                _ => None,
+            });
+        for machine in BTreeSet::from_iter(changed) {
+            let waiting = self
+                .pooled(machine)
+                .filter(|pooled| pooled.is_release_deferred());
+            if let Some(pooled) = waiting.filter(|_| !self.has_open_update(machine)).cloned() {
+                let (phase, job, why) = self.start_or_defer_release(context, &pooled);
+                self.write_started_release(
+                    context,
+                    Pooled {
+                        phase,
+                        job,
+                        why,
+                        ..pooled
+                    },
+                );
+            }
+        }
+    }
+
+    fn write_started_release(&mut self, context: Context<'_>, pooled: Pooled) {
+        self.write_release(context, pooled.clone());
+        // A job whose steps are all skipped has ended already, and never moves.
+        if let Some(job) = pooled.job {
+            self.follow_release(context, job, pooled);
+        }
     }
 
     /// The bootenv of the last install of a claim, if it has failed. Only a success clears an earlier answer.
@@ -250,7 +298,7 @@ impl State {
         let order = JobOrder {
             name: workflow.to_owned(),
             machines: vec![pooled.machine],
-            power: self.named_machine(pooled.machine)?.bmc.is_some(),
+            power: self.can_be_restarted(self.named_machine(pooled.machine)?),
             ..JobOrder::default()
         };
         let actor = MachinePool::actor(&pooled.pool);
@@ -290,6 +338,7 @@ impl State {
         if self.claims.pooled.is_empty() {
             return;
         }
+        self.start_deferred_releases(context);
         let moved = self.changes.iter().filter_map(|it| match &it.subject {
             Subject::Run(run) => Some((run.job, run.machine)),
             _ => None,

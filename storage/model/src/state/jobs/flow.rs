@@ -304,7 +304,7 @@ impl State {
                 StepOutcome::Interrupted,
                 format!("{agent} has sent no result"),
             ),
-            Some(Work::Install(_) | Work::Power(_) | Work::Firmware(_)) => (
+            Some(Work::Install(_) | Work::Power(_) | Work::Bios | Work::Firmware(_)) => (
                 StepOutcome::Interrupted,
                 "the order has not ended".to_owned(),
             ),

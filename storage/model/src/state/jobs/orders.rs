@@ -5,8 +5,8 @@ use uuid::Uuid;
 use crate::command::Rejection;
 use crate::state::table::{Context, State};
 use crate::{
-    BmcChange, Bootenv, Feature, InstallPhase, Job, LOCAL, Machine, PowerAction, PowerPhase, Run,
-    RunPhase, StepOutcome, Work,
+    BmcChange, Bootenv, Feature, InstallPhase, Job, Machine, PowerPhase, Run, RunPhase,
+    StepOutcome, Work,
 };
 
 impl State {
@@ -56,6 +56,11 @@ impl State {
         self.put_run(run.clone());
         let action = match job.work(run.step) {
             Some(Work::Power(action)) => Some(*action),
+            Some(Work::Bios) => {
+                let wanted = self.wanted_bios(self.named_machine(run.machine)?)?;
+                self.order_change(context, run.machine, BmcChange::Bios(wanted), None)?;
+                None
+            }
             Some(Work::Firmware(update)) => {
                 let change = BmcChange::Firmware(update.as_ref().clone());
                 self.order_change(context, run.machine, change, None)?;
@@ -67,7 +72,7 @@ impl State {
                     self.cancel_install(context, run.machine)?;
                 }
                 self.arm_install(context, run.machine, bootenv, None)?;
-                job.power.then_some(PowerAction::Netboot)
+                job.power_action(run.step)
             }
             Some(Work::Boot(bootenv)) => {
                 if self.supports(Feature::JobSlots) && run.former_bootenv.is_none() {
@@ -75,11 +80,7 @@ impl State {
                     run.former_bootenv = machine.map(|it| it.bootenv.clone());
                 }
                 self.set_bootenv(context, run.machine, bootenv);
-                job.power.then_some(if bootenv == LOCAL {
-                    PowerAction::Cycle
-                } else {
-                    PowerAction::Netboot
-                })
+                job.power_action(run.step)
             }
             _ => return Ok(false),
         };
@@ -115,9 +116,11 @@ impl State {
         let power = power.and_then(|it| Some((it.phase, it.ended.clone()?.why)));
         let (outcome, why) = match (job.work(run.step), install, power) {
             (_, Some((InstallPhase::Installed, why)), _)
-            | (Some(Work::Power(_) | Work::Firmware(_)), _, Some((PowerPhase::Done, why))) => {
-                (StepOutcome::Done, why)
-            }
+            | (
+                Some(Work::Power(_) | Work::Bios | Work::Firmware(_)),
+                _,
+                Some((PowerPhase::Done, why)),
+            ) => (StepOutcome::Done, why),
             // The installer may still be writing, so a person decides when the next step can begin.
             (_, Some((InstallPhase::Unconfirmed, why)), _) => {
                 if run.phase == RunPhase::Interrupted {
@@ -130,7 +133,7 @@ impl State {
             (Some(Work::Install(_)), _, Some((PowerPhase::Failed, why)))
             | (_, _, Some((PowerPhase::Unknown, why))) => (StepOutcome::Interrupted, why),
             (
-                Some(Work::Power(_) | Work::Boot(_) | Work::Firmware(_)),
+                Some(Work::Power(_) | Work::Boot(_) | Work::Bios | Work::Firmware(_)),
                 _,
                 Some((PowerPhase::Failed | PowerPhase::Cancelled, why)),
             ) => (StepOutcome::Failed, why),

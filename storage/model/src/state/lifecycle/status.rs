@@ -197,6 +197,7 @@ fn status_in_pool(pooled: &Pooled) -> Option<Explained> {
         PoolPhase::Held if pooled.handover.is_none() => return None,
         PoolPhase::Held if pooled.why.is_empty() => (MachineStatus::Preparing, job()),
         PoolPhase::Held => (MachineStatus::Failed, pooled.why.clone()),
+        _ if pooled.is_release_deferred() => (MachineStatus::Releasing, pooled.why.clone()),
         PoolPhase::Releasing => (MachineStatus::Releasing, job()),
         PoolPhase::Failed => (MachineStatus::Failed, format!("release: {}", pooled.why)),
         PoolPhase::Free => return None,

@@ -59,10 +59,15 @@ impl State {
             })
     }
 
+    /// Whether a firmware update is pending or followed, and so ends without a person.
+    pub(in crate::state) fn has_open_update(&self, machine: Uuid) -> bool {
+        let open = self.power(machine).and_then(Power::open_order);
+        open.is_some_and(|order| order.action == PowerAction::Firmware)
+    }
+
     /// Refuses what could restart a machine while a firmware update is pending or may run.
     pub(in crate::state) fn check_no_flash(&self, machine: Uuid) -> Result<(), Rejection> {
-        let open = self.power(machine).and_then(Power::open_order);
-        let is_pending = open.is_some_and(|order| order.action == PowerAction::Firmware);
+        let is_pending = self.has_open_update(machine);
         if !is_pending && !self.may_flash(machine) {
             return Ok(());
         }
@@ -185,7 +190,18 @@ impl State {
     ) -> Result<(), Rejection> {
         let (mut power, mut order) = self.claimed(context, by)?;
         match note {
-            ChangeNote::Task(path) => order.task = Some(path.clone()),
+            ChangeNote::Task(path) => {
+                order.task = Some(path.clone());
+                // The action may have been cancelled while the BMC answered.
+                if let Some(cleanup) = power
+                    .cleanup
+                    .as_mut()
+                    .filter(|cleanup| cleanup.order == order.order)
+                {
+                    cleanup.task = Some(path.clone());
+                }
+            }
+            ChangeNote::FormerVersion(version) => order.former_version = Some(version.clone()),
             ChangeNote::FlashEnded => power.may_flash = false,
         }
         power.order = Some(order);
@@ -215,10 +231,11 @@ impl State {
             ..context.act("updated", "power", &machine.name)
         };
         self.append_act(context, act);
-        let power = Power {
+        let mut power = Power {
             may_flash: false,
             ..self.power_or_blank(uuid)
         };
+        self.plan_cleanup(&mut power);
         self.write_power(context, power);
         self.cancel_power(context, uuid, &why);
         Ok(())
@@ -228,7 +245,9 @@ impl State {
     pub(super) fn order_eject(&mut self, context: Context<'_>, machine: Uuid) {
         let last = self
             .power(machine)
-            .filter(|power| power.has_media)
+            .filter(|power| {
+                power.has_media && power.cleanup.as_ref().is_none_or(|cleanup| !cleanup.media)
+            })
             .and_then(|power| power.order.as_ref());
         let Some(last) = last.filter(|_| self.open_run(machine).is_none()) else {
             return;

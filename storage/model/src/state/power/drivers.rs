@@ -36,6 +36,11 @@ impl State {
         }
     }
 
+    /// Whether a machine can be restarted without its agent.
+    pub fn can_be_restarted(&self, machine: &Machine) -> bool {
+        machine.bmc.is_some() && !self.can_only_wake(machine)
+    }
+
     /// Whether a machine can be powered on, but neither powered off nor asked for its state.
     pub fn can_only_wake(&self, machine: &Machine) -> bool {
         let driver = machine

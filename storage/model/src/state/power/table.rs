@@ -15,6 +15,8 @@ pub(in crate::state) struct PowerTable {
     pub health: BTreeMap<Uuid, Arc<HardwareHealth>>,
     /// The machines with open orders, by the revision of the order.
     pub open: BTreeSet<(Revision, Uuid)>,
+    /// The machines that have a clean-up.
+    pub with_cleanup: BTreeSet<Uuid>,
     /// How many orders of each batch are running.
     pub running: BTreeMap<String, u32>,
     /// The serials that controllers say.
@@ -56,6 +58,11 @@ impl PowerTable {
         update(
             &mut self.serials,
             Mark::of_controller(power).map(|it| (it, power.machine)),
+            comes,
+        );
+        update(
+            &mut self.with_cleanup,
+            power.cleanup.as_ref().map(|_| power.machine),
             comes,
         );
         let Some(order) = power.open_order() else {

@@ -71,6 +71,7 @@ impl State {
                 "it may have been claimed since the backup; if nobody uses it, offer it again"
                     .clone_into(&mut pooled.why);
             }
+            pooled.stop_deferred_release();
             pooled.needs_confirmation = pooled.is_held() && self.supports(Feature::GuardedClaims);
             pooled.is_restored = self.supports(Feature::MachineUses);
             self.write_pooled(context, pooled);

@@ -348,7 +348,9 @@ impl State {
             let harm = match &step.work {
                 _ if job.destroys(number) => Harm::Erase,
                 Work::Boot(bootenv) if bootenv != LOCAL => Harm::BootOther,
-                Work::Firmware(_) | Work::Power(PowerAction::Shutdown) => Harm::Shutdown,
+                Work::Bios | Work::Firmware(_) | Work::Power(PowerAction::Shutdown) => {
+                    Harm::Shutdown
+                }
                 _ if job
                     .task(number)
                     .is_some_and(|task| self.adds_purpose(task, machine)) =>

@@ -1,5 +1,6 @@
 //! The life of a machine: what is on its disk, repairs, rebuilds, and what a deletion leaves.
 
+mod deferred_release;
 mod deleted;
 mod disk;
 mod former_holders;

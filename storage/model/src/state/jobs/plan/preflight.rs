@@ -5,7 +5,7 @@ use std::fmt;
 
 use super::{ERASE_DISKS, Plan};
 use crate::state::State;
-use crate::{Block, Environment, Job, LOCAL, Machine, Run, Task, Work};
+use crate::{BIOS_PARAM, Block, Environment, Job, LOCAL, Machine, Run, Task, Work};
 
 const NO_NEW_AGENT: &str =
     "its new system would have no agent; run `muster params set install-agent true`";
@@ -144,7 +144,7 @@ fn of_agents(state: &State, job: &Job, run: &Run, machine: &Machine, found: &mut
                 continue;
             }
             Work::Boot(name) if name != LOCAL => (environment, lacks) = (Environment::Memory, None),
-            Work::Power(_) | Work::Approve(_) | Work::Firmware(_) => continue,
+            Work::Power(_) | Work::Approve(_) | Work::Bios | Work::Firmware(_) => continue,
             Work::Boot(_) => (environment, lacks) = (Environment::System, system_lacks.clone()),
             Work::Task(_) if step.delegate.is_some() => continue,
             Work::Task(_) | Work::Reboot => {}
@@ -176,6 +176,15 @@ fn of_tasks(state: &State, job: &Job, run: &Run, machine: &Machine, found: &mut 
             );
             found.add_to(number, why);
         }
+        if let Some(why) = job
+            .power_action(number)
+            .and_then(|action| state.driver_refusal(machine, action))
+        {
+            found.add_to(number, why);
+        }
+        if step.work == Work::Bios && !kept.contains(&BIOS_PARAM.to_owned()) {
+            of_bios(state, job, number, machine, found);
+        }
         let Some(task) = job.task(number) else {
             continue;
         };
@@ -200,6 +209,24 @@ fn of_tasks(state: &State, job: &Job, run: &Run, machine: &Machine, found: &mut 
             kept.extend(task.kept());
         }
         has_bmc |= task.keeps.iter().any(|it| it == Task::BMC);
+    }
+}
+
+fn of_bios(state: &State, job: &Job, step: usize, machine: &Machine, found: &mut PreflightErrors) {
+    let is_in_step = job
+        .steps
+        .get(step)
+        .is_some_and(|step| step.params.contains_key(BIOS_PARAM));
+    if is_in_step || job.params.contains_key(BIOS_PARAM) {
+        found.add_to(step, format!("the step `bios` takes `{BIOS_PARAM}` only from the machine and its profiles; set it there"));
+    }
+    match state.wanted_bios(machine) {
+        Err(why) => found.add_to(step, why.to_string()),
+        // A condition may be there to spare such a machine.
+        Ok(wanted) if wanted.is_empty() && job.conditions(step).next().is_none() => {
+            found.add_to(step, format!("it has no wanted BIOS settings; set the param `{BIOS_PARAM}` in one of its profiles"));
+        }
+        Ok(_) => {}
     }
 }
 

@@ -282,6 +282,8 @@ impl<'a> Layout<'a, '_> {
             self.add_work(Work::Power(action), timeout(BOOT_SECS), scope);
         } else if let Some(update) = self.firmware_update(step, scope) {
             self.add_work(Work::Firmware(Box::new(update)), FIRMWARE_SECS, scope);
+        } else if step.bios {
+            self.add_work(Work::Bios, FIRMWARE_SECS, scope);
         } else if let Some(question) = &step.approve {
             self.add_work(Work::Approve(question.clone()), 0, scope);
         } else if step.reboot {

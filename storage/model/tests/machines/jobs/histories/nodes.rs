@@ -41,7 +41,8 @@ impl History {
                 machine,
                 self.chance.of(&[PowerAction::Cycle, PowerAction::Netboot]),
             ),
-            1 | 2 => PowerCommand::Cancel { machine },
+            1 => PowerCommand::Cancel { machine },
+            2 => return self.cancel_and_clean_up(machine),
             3 => PowerCommand::Forget { machine },
             4 => health::saw(HealthReading {
                 address,
@@ -57,6 +58,32 @@ impl History {
             _ => return self.update_firmware(machine),
         };
         self.commit(command);
+    }
+
+    fn cancel_and_clean_up(&mut self, machine: Uuid) {
+        if !self.commit(power::order(machine, PowerAction::Cycle)) {
+            return;
+        }
+        let by = self.world.node(1, machine);
+        let with_turn = |history: &Self| Claimant {
+            turn: history
+                .world
+                .state
+                .power_or_blank(machine)
+                .turn
+                .map(|turn| turn.id),
+            ..by
+        };
+        self.commit(power::take(by, PowerStep::Off));
+        self.commit(PowerCommand::Cancel { machine });
+        self.commit(PowerCommand::TakeForCleanup {
+            by: with_turn(self),
+            step: PowerStep::On,
+        });
+        self.commit(PowerCommand::EndCleanup {
+            by: with_turn(self),
+            failure: None,
+        });
     }
 
     fn update_firmware(&mut self, machine: Uuid) {
