@@ -204,9 +204,7 @@ fn lacking_own_secret(state: &State, object: &Object) -> Option<Problem> {
     if let Object::User(user) = object {
         return against_user(state, user);
     }
-    // Only a login needs a secret.
-    if matches!(object, Object::PowerDriver(driver) if driver.user.is_none() && driver.secret.is_none())
-    {
+    if object.goes_without_secret() {
         return None;
     }
     if object.bmc().is_none() {

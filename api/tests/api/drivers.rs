@@ -71,9 +71,14 @@ async fn a_wrong_driver_is_refused_with_the_reason() {
         assert!(answer.text.contains(words), "{value}: {}", answer.text);
         assert_eq!(answer.json()["field"], field, "{value}");
     }
-    let half_a_token = json!({"protocol": "proxmox", "url": "https://localhost:9", "user": "power", "secret": SECRET});
-    let answer = api.put("/api/v1/drivers/pve", &half_a_token).await;
-    assert!(answer.text.contains("whole id"), "{}", answer.text);
+    for (user, words) in [
+        ("power", "whole id"),
+        ("muster@pve!power=hush", "belongs in `secret`"),
+    ] {
+        let driver = json!({"protocol": "proxmox", "url": "https://localhost:9", "user": user, "secret": SECRET});
+        let answer = api.put("/api/v1/drivers/pve", &driver).await;
+        assert!(answer.text.contains(words), "{}", answer.text);
+    }
 }
 
 #[tokio::test]

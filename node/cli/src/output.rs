@@ -73,6 +73,22 @@ impl Printer {
         }
     }
 
+    /// As [`Printer::list`], but a table does not cut its last column, which has a message.
+    pub fn list_with_message(self, items: Vec<Value>, columns: &[&str]) -> Result<(), Error> {
+        let (Format::Table, [first @ .., message]) = (self.0, columns) else {
+            return self.list(items, columns);
+        };
+        let header = Vec::from_iter(columns.iter().map(|name| name.to_uppercase()));
+        let rows = items.iter().map(|item| {
+            let cells = first.iter().map(|name| cell(item, name));
+            Vec::from_iter(cells.chain([plain(&item[message])]))
+        });
+        self.text(&with_header(
+            &Vec::from_iter(header.iter().map(String::as_str)),
+            rows,
+        ))
+    }
+
     /// A list. A table has these columns, named by their fields.
     pub fn list(self, items: Vec<Value>, columns: &[&str]) -> Result<(), Error> {
         let columns = &with_ipv6_columns(&items, columns);

@@ -48,6 +48,9 @@ async fn open(cluster: &Cluster, machine: &Machine) -> Result<Driver, BmcProblem
         if state.is_paused() {
             return Err(PAUSED.to_owned());
         }
+        if let Some(why) = state.foreign_controller(machine) {
+            return Err(why);
+        }
         let (driver, id) = state
             .driver_of(machine)
             .ok_or("the machine has no driver")??;

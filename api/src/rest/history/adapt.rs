@@ -134,7 +134,7 @@ fn settle_secret(
     given: Option<&str>,
 ) -> Result<(), Problem> {
     let kind = object.kind();
-    if given.is_none() && matches!(object, Object::PowerDriver(driver) if driver.secret.is_none()) {
+    if given.is_none() && object.goes_without_secret() {
         return Ok(());
     }
     let is_own = muster_input::secret_field(kind).is_some();

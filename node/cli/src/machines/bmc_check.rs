@@ -42,7 +42,7 @@ pub async fn run(context: &Context, options: CheckOptions) -> Result<(), Error> 
         return Err(Error::NotFound(NONE_SELECTED.to_owned()));
     }
     let checks = check_all(context, &machines).await?;
-    context.printer.list(
+    context.printer.list_with_message(
         checks.iter().flat_map(rows).collect(),
         &["machine", "feature", "support", "detail"],
     )?;

@@ -12,7 +12,6 @@ use muster_types::values::to_json;
 use serde_json::{Value, json};
 
 use super::power::NONE_SELECTED;
-use crate::output::{cell, plain, with_header};
 use crate::requests::pages;
 use crate::resource::list::search;
 use crate::resource::select::Selector;
@@ -150,7 +149,10 @@ pub async fn run(context: &Context, options: HealthOptions) -> Result<(), Error>
     if events {
         let call = |machine: &str| Call::to(&GET_BMC_EVENTS, &[machine]);
         let logs = selection.ask(context, HEALTH, call).await?;
-        print_events(context, rows_of(&logs, "events"))?;
+        context.printer.list_with_message(
+            rows_of(&logs, "events"),
+            &["machine", "at", "severity", "message"],
+        )?;
         return selection.check(&logs);
     }
     let call = |machine: &str| Call::to(&GET_MACHINE_HEALTH, &[machine]).with(&selection.query());
@@ -160,26 +162,6 @@ pub async fn run(context: &Context, options: HealthOptions) -> Result<(), Error>
         &["machine", "status", "since", "faults", "problem"],
     )?;
     selection.check(&answers)
-}
-
-/// Messages are not cut as other cells are, because they often end with the name of the part.
-fn print_events(context: &Context, events: Vec<Value>) -> Result<(), Error> {
-    let printer = context.printer;
-    if printer.for_programs() || printer.is_sheet() {
-        return printer.list(events, &["machine", "at", "severity", "message"]);
-    }
-    let rows = events.iter().map(|event| {
-        vec![
-            cell(event, "machine"),
-            cell(event, "at"),
-            cell(event, "severity"),
-            plain(&event["message"]),
-        ]
-    });
-    printer.text(&with_header(
-        &["MACHINE", "AT", "SEVERITY", "MESSAGE"],
-        rows,
-    ))
 }
 
 pub async fn locate(context: &Context, options: LocateOptions) -> Result<(), Error> {

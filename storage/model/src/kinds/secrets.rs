@@ -106,6 +106,11 @@ impl Object {
         resealed == *other
     }
 
+    /// Whether it has no secret and needs none, although its kind can have one: a driver without a login.
+    pub fn goes_without_secret(&self) -> bool {
+        matches!(self, Self::PowerDriver(driver) if driver.user.is_none() && driver.secret.is_none() && driver.secret_sealed.is_none())
+    }
+
     /// The object as everybody may read it. [`HIDDEN`] stands for passwords, for what is encrypted, and for the
     /// values of params that are `secure`.
     pub fn without_secrets(mut self, secure: impl Fn(&str) -> bool) -> Self {

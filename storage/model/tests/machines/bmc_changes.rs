@@ -282,7 +282,8 @@ fn a_requested_power_off_comes_first_and_the_machine_stays_off() {
     let (mut world, by) = cancelled_bios();
     world.run(order(by.machine, PowerAction::Off));
     assert_eq!(due_cleanup(&world), None);
-    world.run(report(world.node(1, by.machine), Done));
+    let by = world.node(1, by.machine);
+    world.run(report(by, Done));
     world.refuses(cleanup_turn(by, PowerStep::On), "may not send");
     world.run(cleanup_turn(by, PowerStep::Configure));
 }

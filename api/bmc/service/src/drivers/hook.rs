@@ -60,7 +60,7 @@ pub fn pattern(text: &str) -> Result<Regex, String> {
             .last()
             .unwrap_or_default()
             .trim_start_matches("error: ");
-        format!("is not a valid regular expression: {cause}")
+        format!("is not a valid regular expression: {cause}; put a backslash before a bracket or brace that stands for itself")
     })
 }
 

@@ -32,6 +32,14 @@ pub fn validate(object: &Object) -> Result<(), Problem> {
             return Err(Problem::invalid(field, "must be one line of text"));
         }
     }
+    if driver.protocol == DriverProtocol::Proxmox
+        && driver.user.as_ref().is_some_and(|user| user.contains('='))
+    {
+        return Err(Problem::invalid(
+            "user",
+            "must be only the id of the token; what follows its `=` belongs in `secret`",
+        ));
+    }
     if let Some(pem) = &driver.ca {
         outbound::tls(Some(pem)).map_err(wrong("ca"))?;
     }
@@ -46,6 +54,9 @@ fn check_url(driver: &PowerDriver, template: &str) -> Result<(), String> {
         return Err(format!(
             "`{HIDDEN}` stands for a part that was not shown; write the whole URL"
         ));
+    }
+    if template.contains(' ') {
+        return Err("must not have a space; write it as %20".to_owned());
     }
     let (one, other) = (hook::url_for(template, "1")?, hook::url_for(template, "2")?);
     let ignores_id = (one.path(), one.query()) == (other.path(), other.query());

@@ -98,9 +98,10 @@ impl State {
             return Err(first);
         }
         self.check_sealed(&object)?;
-        if let Some(secret) = object
-            .secret()
-            .filter(|it| it.plain.is_some() || it.sealed.is_none())
+        if !object.goes_without_secret()
+            && let Some(secret) = object
+                .secret()
+                .filter(|it| it.plain.is_some() || it.sealed.is_none())
         {
             return Err(invalid(secret.name, "is required"));
         }
