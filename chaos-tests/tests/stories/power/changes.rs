@@ -113,7 +113,7 @@ fn a_new_leader_cleans_up_after_a_cancelled_bios_change() -> Result<()> {
 #[ignore = "needs the lab"]
 fn a_bmc_gets_the_address_from_which_it_is_reached_or_that_of_the_settings() -> Result<()> {
     with_controllers(1, 2, |cluster, controllers| {
-        let host = cluster.node(1).host();
+        let host = cluster.node(0).host();
         host.run("ip", &["address", "add", "10.77.0.251/32", "dev", "eth0"])?;
         host.run(
             "ip",
