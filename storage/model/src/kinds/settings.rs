@@ -153,6 +153,7 @@ pub struct Settings {
     /// What some BMCs need besides the built-in quirks, or in place of them. See docs/reference/bmc-quirks.md.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(extend("examples" = [[{"vendor": "Acme", "cd_target": "UsbCd"}]]), transform = kept_by_put)]
+    #[schemars(with = "Vec<serde_json::Map<String, serde_json::Value>>")]
     pub bmc_quirks: Vec<serde_json::Value>,
     /// Do not poll any BMC for its power state, health and firmware.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
