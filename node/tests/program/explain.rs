@@ -167,7 +167,8 @@ impl Sample<'_> {
         if is_step {
             // A step does exactly one thing, and only some have a time-out.
             let things = [
-                "task", "workflow", "install", "boot", "reboot", "power", "firmware", "approve",
+                "task", "workflow", "install", "boot", "reboot", "power", "bios", "firmware",
+                "approve",
             ];
             fields.retain(|name, _| !things.contains(&name.as_str()));
             if name == "delegate_to" {
