@@ -233,7 +233,7 @@ async fn a_literal_star_in_a_class_and_a_bios_password_get_warnings() {
         (
             profile(json!({"AdminPassword": "x"})),
             profile(json!({"PasswordStatus": "Locked"})),
-            "is stored encrypted",
+            "is stored unencrypted",
         ),
     ] {
         for (object, warns) in [(doubtful, true), (fine, false)] {
@@ -241,33 +241,4 @@ async fn a_literal_star_in_a_class_and_a_bios_password_get_warnings() {
             assert_eq!(answer.contains(warning), warns, "{answer}");
         }
     }
-}
-
-#[tokio::test]
-async fn bios_settings_with_a_password_are_encrypted_and_still_reach_templates() {
-    let api = Api::with_machines(1).await;
-    let site = json!([
-        {"kind": "profile", "name": "global", "params": {"bios-settings": {"AdminPassword": "hush", "Sriov": "On"}}},
-        {"kind": "template", "name": "t", "contents": r#"{{ params["bios-settings"].Sriov }}"#},
-    ]);
-    api.apply(&site).await.expect(200);
-    let stored = || {
-        api.cluster
-            .read(|state| json!(state.profile("global")).to_string())
-    };
-    let first = stored();
-    assert!(!first.contains("hush"), "{first}");
-    api.apply(&site).await.expect(200);
-    assert_eq!(stored(), first);
-    assert_eq!(
-        api.get("/api/v1/machines/m1/render?template=t")
-            .await
-            .expect(200)
-            .text
-            .trim(),
-        "On"
-    );
-
-    api.apply(&json!([{"kind": "profile", "name": "global", "params": {"bios-settings": {"Sriov": "Off"}}}])).await.expect(200);
-    assert!(stored().contains(r#""Sriov":"Off""#));
 }

@@ -1,6 +1,6 @@
 //! Which names of settings, params and fields stand for secrets.
 
-use muster_model::{HIDDEN, is_bios_password};
+use muster_model::is_bios_password;
 use serde_json::Value;
 
 /// Parts of the names of secrets.
@@ -46,20 +46,7 @@ pub fn is_password_setting(name: &str, value: &Value) -> bool {
     (is_bios_password(name) || name.ends_with("Pass")) && !is_choice
 }
 
-/// Whether a value of the param `bios-settings` is stored encrypted. `bios apply` would refuse each such value anyway.
-pub fn has_bios_password(settings: &Value) -> bool {
-    match settings {
-        Value::String(text) => has_password_setting(text),
-        Value::Array(items) => items.iter().any(has_bios_password),
-        Value::Object(settings) => settings.iter().any(|(name, value)| {
-            is_bios_password(name) && value != HIDDEN && is_password_setting(name, value)
-                || value.is_object() && has_bios_password(value)
-        }),
-        _ => false,
-    }
-}
-
-/// As [`is_password_setting`], for settings that were stored as one text.
+/// The same for settings that were stored as one text.
 pub(super) fn has_password_setting(text: &str) -> bool {
     text.contains([':', '=']) && is_bios_password(text)
 }

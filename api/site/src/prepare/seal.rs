@@ -1,17 +1,13 @@
 //! Encrypts ("seals") secrets before they are proposed. So the log, the rows, the history and backups never
 //! contain them in plain text.
 
-use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use muster_input::secrets::names::has_bios_password;
 use muster_input::{missing_secret, no_value};
 use muster_raft::{Cluster, Keyring, Purpose};
 use muster_storage::access::{Rights, Target, Verb};
-use muster_storage::model::{
-    BIOS_PARAM, Bmc, HIDDEN, Object, ObjectKind, ParamsMut, Record, Sealed, Webhook,
-};
+use muster_storage::model::{Bmc, HIDDEN, Object, ObjectKind, ParamsMut, Record, Sealed, Webhook};
 use muster_storage::state::{Kept, Owner, value_in};
 use muster_storage::{Command, State, command::PutMode};
 use muster_types::{Code, Problem};
@@ -27,8 +23,6 @@ const HOLDERS_MAX: usize = 2000;
 pub struct Sealing {
     /// Params that are secrets.
     secure: BTreeSet<String>,
-    /// The objects whose `bios-settings` are a secret too.
-    with_bios_password: BTreeSet<(ObjectKind, String)>,
     /// Whether an object has a secret outside of params.
     has_secret_field: bool,
     /// The stored objects whose secrets the writer may read. For the others every secret that is sent counts as a
@@ -87,11 +81,6 @@ pub fn sealing(state: &State, objects: &[Object], rights: &Rights) -> Result<Sea
     });
     Ok(Sealing {
         known: known.collect(),
-        with_bios_password: objects
-            .iter()
-            .filter(|object| gets_bios_password(state, object))
-            .map(|object| (object.kind(), object.key()))
-            .collect(),
         has_secret_field: objects
             .iter()
             .any(|it| it.bmc().is_some() || muster_input::secret_field(it.kind()).is_some()),
@@ -100,34 +89,18 @@ pub fn sealing(state: &State, objects: &[Object], rights: &Rights) -> Result<Sea
     })
 }
 
-/// A value that an older version has stored stays as it is, so that applying the same file changes nothing.
-fn gets_bios_password(state: &State, object: &Object) -> bool {
-    let new = value_in(object, BIOS_PARAM);
-    let stored = || {
-        value_in(
-            &state.object(object.kind(), &object.key())?.object,
-            BIOS_PARAM,
-        )
-    };
-    new.and_then(Kept::plain).is_some_and(has_bios_password) && new != stored()
-}
-
 impl Sealing {
     /// Whether the keyring is needed.
     pub fn is_needed(&self) -> bool {
-        self.has_secret_field || !self.secure.is_empty() || !self.with_bios_password.is_empty()
+        self.has_secret_field || !self.secure.is_empty()
     }
 
     /// Encrypts the secrets of `objects`, and returns what must be written before them.
     pub fn seal(self, keyring: &Keyring, objects: &mut [Object]) -> Result<Vec<Command>, Problem> {
         for object in objects {
-            let key = (object.kind(), object.key());
-            let known = self.known.get(&key).map(|record| &record.object);
-            let mut secure = Cow::Borrowed(&self.secure);
-            if self.with_bios_password.contains(&key) {
-                secure.to_mut().insert(BIOS_PARAM.to_owned());
-            }
-            seal_object(&secure, keyring, object, known)?;
+            let known = self.known.get(&(object.kind(), object.key()));
+            let known = known.map(|record| &record.object);
+            seal_object(&self.secure, keyring, object, known)?;
         }
         let mut before = Vec::with_capacity(2 * self.holders.len());
         for record in self.holders {

@@ -43,14 +43,6 @@ type Rule = fn(&State, &Object) -> Vec<String>;
 
 /// It is not refused, because a task of the site may read it.
 fn bios_passwords(state: &State, object: &Object) -> Vec<String> {
-    let is_encrypted = object
-        .params()
-        .is_some_and(|params| params.sealed.contains_key(BIOS_PARAM));
-    if is_encrypted && !state.is_secure(BIOS_PARAM) {
-        return vec![format!(
-            "{BIOS_PARAM}: has a password, so it is stored encrypted, and `bios apply` refuses it; move the password into a secure param"
-        )];
-    }
     let settings = match object {
         Object::Param(param) if param.name == BIOS_PARAM => param.default.as_ref(),
         _ => object

@@ -8,7 +8,7 @@ use muster_site::prepare::{open_secret, open_value};
 use muster_storage::Command;
 use muster_storage::access::{Rights, Target, Verb};
 use muster_storage::command::LifecycleCommand;
-use muster_storage::model::{BIOS_PARAM, DeletedMachine, HIDDEN, Machine, Object};
+use muster_storage::model::{DeletedMachine, HIDDEN, Machine, Object};
 use muster_types::lifecycle::{self as api, DeletedSecrets, SecretPurge};
 use muster_types::values::Page;
 use muster_types::{Code, Problem};
@@ -119,7 +119,7 @@ pub(super) fn opened(app: &App, rights: &Rights, machine: &Machine) -> Result<Ma
         for name in deleted
             .sealed
             .keys()
-            .filter(|name| *name == BIOS_PARAM || app.cluster.read(|state| state.is_secure(name)))
+            .filter(|name| app.cluster.read(|state| state.is_secure(name)))
         {
             secrets
                 .params

@@ -117,18 +117,7 @@ impl Tree {
                 }
                 let text = metadata::text(state, machine, &params, path, client.address)?;
                 let given = params.keys().filter(|it| has_all || *it == ssh_keys::PARAM);
-                let has_bios_password = |name: &str| {
-                    name == model::BIOS_PARAM
-                        && state
-                            .params(Some(machine))
-                            .get(name)
-                            .is_some_and(|found| found.value.plain().is_none())
-                };
-                let mut secrets = Vec::from_iter(
-                    given
-                        .filter(|name| state.is_secure(name) || has_bios_password(name))
-                        .cloned(),
-                );
+                let mut secrets = Vec::from_iter(given.filter(|it| state.is_secure(it)).cloned());
                 if metadata::user_data(state, machine, &params)
                     .is_some_and(|data| metadata::shows_user_data(path, data))
                 {
