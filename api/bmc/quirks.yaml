@@ -94,7 +94,7 @@
     attributes: {ServerBoot.1.BootOnce: Enabled, ServerBoot.1.FirstBootDevice: VCD-DVD}
     except_versions: ["6.", "7."]
 - vendor: Hp
-  source: HewlettPackard/python-ilorest-library, issue 57; older iLOs make no task
+  source: HewlettPackard/python-redfish-utility, FirmwareUpdateCommand.py, which follows no task
   update_state: {path: /Oem/Hpe/State, result: /Oem/Hpe/Result, idle: Idle, completed: Complete, failed: Error}
   bmc_firmware: [ilo]
 - vendor: Lenovo

@@ -5,6 +5,7 @@ use uuid::Uuid;
 
 use super::session::{Command, Session};
 use crate::order::Controller as _;
+use crate::redfish::Redfish;
 use crate::{Target, problem, protocol_in_use};
 
 const GET_SYSTEM_GUID: Command = (0x06, 0x37);
@@ -30,8 +31,7 @@ pub async fn required_guid(
     if protocol_in_use(target.protocol, target.certificate) == BmcProtocol::Ipmi {
         return Ok(guid);
     }
-    let has_usual_port = target.port.is_none_or(|port| port == HTTPS_PORT);
-    if has_usual_port && !is_host_shared && is_only_system(target).await {
+    if is_own_address(target, is_host_shared).await {
         return Ok(None);
     }
     guid.map(Some).ok_or_else(|| {
@@ -41,6 +41,20 @@ pub async fn required_guid(
         );
         problem(BmcCause::Identity, why)
     })
+}
+
+/// Whether IPMI at the host of a Redfish address belongs to the same machine.
+async fn is_own_address(target: &Target, is_host_shared: bool) -> bool {
+    let is_alone = !is_host_shared && is_only_system(target).await;
+    if is_alone && target.port.is_none_or(|port| port == HTTPS_PORT) {
+        return true;
+    }
+    let mut redfish = Redfish::new(target.clone());
+    let is_own = redfish.status().await.is_ok()
+        && (redfish.ignores_ipmi_guid().await
+            || is_alone && redfish.own_port().await == target.port);
+    redfish.close().await;
+    is_own
 }
 
 /// Whether the address leads to the same system without its path.

@@ -51,6 +51,23 @@ impl Redfish {
         self.client.content(path).await
     }
 
+    /// The port at which the BMC says that it serves HTTPS. Behind a forwarded port, it is not that of the address.
+    pub async fn own_port(&mut self) -> Option<u16> {
+        let manager = self.manager().await.ok()?;
+        let protocols = self
+            .client
+            .content(linked(&manager["NetworkProtocol"]))
+            .await
+            .ok()?;
+        protocols["HTTPS"]["Port"].as_u64()?.try_into().ok()
+    }
+
+    pub async fn ignores_ipmi_guid(&mut self) -> bool {
+        self.quirks()
+            .await
+            .is_ok_and(|quirks| quirks.ignore_ipmi_guid)
+    }
+
     pub async fn read_firmware(&mut self, found: &mut FirmwareInventory) -> Result<(), BmcProblem> {
         self.read_main_firmware(found).await?;
         self.read_listed_firmware(found).await

@@ -44,6 +44,8 @@ pub struct Quirks {
     pub chassis_health: Option<bool>,
     /// IPMI and SSH lead to the serial console, although the manager does not list them.
     pub unlisted_console: bool,
+    /// Serial over LAN opens without a comparison of GUIDs.
+    pub ignore_ipmi_guid: bool,
     /// Words by which a task that has stopped asks for a reset of the machine.
     pub needs_reset: Vec<String>,
     /// The path of the jobs that have the ids of tasks, and outlive them.

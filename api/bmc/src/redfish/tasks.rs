@@ -201,11 +201,16 @@ impl Redfish {
         let state = service.pointer(&words.path)?;
         self.former_update_state
             .take_if(|(former, read_at)| former != state || read_at.elapsed() >= FORMER_STATE);
+        let is = |word: &str| {
+            state
+                .as_str()
+                .is_some_and(|state| state.eq_ignore_ascii_case(word))
+        };
         Some(match state {
             _ if self.former_update_state.is_some() => TaskState::Running,
-            state if *state == words.completed => TaskState::Completed,
-            state if *state == words.idle => TaskState::Unknown,
-            state if *state == words.failed => {
+            _ if is(&words.completed) => TaskState::Completed,
+            _ if is(&words.idle) => TaskState::Unknown,
+            _ if is(&words.failed) => {
                 let reason = service.pointer(&words.result).and_then(text_of);
                 let reason = self.masked(reason.unwrap_or(&words.failed));
                 TaskState::Failed(format!("the BMC's update has failed ({reason})"))

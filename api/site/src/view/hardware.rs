@@ -37,7 +37,7 @@ pub fn power(state: &State, power: &Power) -> power::Power {
         uuid: power.machine.to_string(),
         state: power.state.map(Into::into),
         may_flash: power.may_flash,
-        cleaning_up: power.cleanup.is_some(),
+        cleaning_up: power.is_cleaning_up(),
         seen_at: power.seen_at.map(Into::into),
         serial: power.identity.serial.clone(),
         guid: power.identity.guid.clone(),

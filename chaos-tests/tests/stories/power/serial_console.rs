@@ -140,10 +140,14 @@ fn beside_redfish(
             machines(&cluster, &format!("{set} --accept-certificate"))?.ok()?;
         }
         record_an_install(&cluster)?;
-        match refusal {
-            Some(words) => wait_for_refusal(&cluster, words),
-            None => press(&cluster, ""),
+        if let Some(words) = refusal {
+            wait_for_refusal(&cluster, words)?;
+            cluster.apply("{kind: settings, name: cluster, bmc_quirks: [{vendor: '', ignore_ipmi_guid: true}]}")?;
+            return wait_until("the console to open", BOOT, || {
+                press(&cluster, "").map(Some)
+            });
         }
+        press(&cluster, "")
     })
 }
 

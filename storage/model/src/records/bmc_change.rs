@@ -71,6 +71,9 @@ pub struct Cleanup {
     pub power_on: bool,
     /// Whether its OS may still be shutting down.
     pub awaits_off: bool,
+    /// Whether it has failed once. It is then tried again before each action that could apply the settings.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_failed: bool,
 }
 
 impl Cleanup {

@@ -305,6 +305,21 @@ impl Power {
         self.cleanup
             .as_ref()
             .filter(|_| !must_wait && !self.may_flash)
+            .filter(|cleanup| !cleanup.has_failed || self.waiting_start().is_some())
+    }
+
+    /// Whether a clean-up has yet to be tried.
+    pub fn is_cleaning_up(&self) -> bool {
+        self.cleanup
+            .as_ref()
+            .is_some_and(|cleanup| !cleanup.has_failed)
+    }
+
+    /// The open action, if it has not begun and may start the machine.
+    pub fn waiting_start(&self) -> Option<&PowerOrder> {
+        self.open_order().filter(|order| {
+            order.step.is_none() && !order.action.ends_off() && order.action != PowerAction::Eject
+        })
     }
 
     /// Whether its latest order is of this batch.

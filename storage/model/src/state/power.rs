@@ -378,14 +378,15 @@ impl State {
         );
     }
 
-    /// Cancels the open order, or else the start that a clean-up owes.
+    /// Cancels the open order, or else a clean-up that has failed, or the start that one owes.
     fn cancel_on_request(&mut self, context: Context<'_>, machine: Uuid) -> Result<(), Rejection> {
         let (name, mut power) = (
             &self.named_machine(machine)?.name,
             self.power_or_blank(machine),
         );
         if power.open_order().is_none() {
-            if !cleanup::drop_start(&mut power) {
+            let failed = power.cleanup.take_if(|cleanup| cleanup.has_failed);
+            if failed.is_none() && !cleanup::drop_start(&mut power) {
                 return Err(Rejection::Conflict(format!(
                     "machine `{name}` has no pending power action"
                 )));
@@ -601,7 +602,7 @@ impl State {
                 it.state,
                 it.problem.clone(),
                 it.may_flash,
-                it.cleanup.is_some(),
+                it.is_cleaning_up(),
                 it.order.as_ref().map(|it| (it.order, it.phase)),
             )
         };

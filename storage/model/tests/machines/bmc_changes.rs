@@ -375,3 +375,30 @@ fn only_administrators_choose_what_bmcs_fetch_and_run() {
         assert_eq!(checked.is_ok(), is_allowed, "{object}");
     }
 }
+
+#[test]
+fn no_action_starts_a_machine_with_bios_values_that_could_not_be_withdrawn() {
+    let (mut world, first) = cancelled_bios();
+    let machine = first.machine;
+    let fail_cleanup = |world: &mut World| {
+        let by = Claimant {
+            order: due_cleanup(world).unwrap().order,
+            ..first
+        };
+        world.run(PowerCommand::EndCleanup {
+            by,
+            failure: Some("no answer".into()),
+        });
+    };
+    fail_cleanup(&mut world);
+    for action in [PowerAction::Netboot, PowerAction::On] {
+        world.run(order(machine, action));
+        fail_cleanup(&mut world);
+        let why = world.last_order(machine).ended.clone().unwrap().why;
+        assert!(why.contains("may still be pending (no answer)"), "{why}");
+        world.reload();
+    }
+    world.run(PowerCommand::Cancel { machine });
+    world.run(order(machine, PowerAction::On));
+    assert_eq!(due_cleanup(&world), None);
+}

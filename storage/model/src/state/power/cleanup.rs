@@ -4,8 +4,8 @@
 use crate::command::{Claimant, Rejection};
 use crate::state::table::{Context, State};
 use crate::{
-    BmcChange, Cleanup, Feature, Power, PowerAction, PowerOrder, PowerPhase, PowerState, PowerStep,
-    Turn,
+    BiosSettings, BmcChange, Cleanup, Feature, Power, PowerAction, PowerOrder, PowerPhase,
+    PowerState, PowerStep, Turn,
 };
 
 impl State {
@@ -86,14 +86,37 @@ impl State {
         let mut power = self.claimed_cleanup(context, by)?;
         let cleanup = power.cleanup.take().unwrap_or_default();
         match failure {
-            Some(why) => {
-                let why =
-                    format!("Muster could not clean up after an unfinished power action: {why}");
-                self.alert_power_failure(context, by.node, by.machine, main_action(&cleanup), why);
-            }
             None => {
                 power.has_media &= !cleanup.media;
                 power.turn = None;
+            }
+            Some(why) if !cleanup.has_failed => {
+                let why =
+                    format!("Muster could not clean up after an unfinished power action: {why}");
+                self.alert_power_failure(context, by.node, by.machine, main_action(&cleanup), why);
+                // The BMC may give the path of the task to another one before the next try.
+                let retry = Cleanup {
+                    order: cleanup.order,
+                    bios: cleanup.bios,
+                    has_failed: true,
+                    ..Cleanup::default()
+                };
+                power.cleanup = retry.is_needed().then_some(retry);
+            }
+            Some(_)
+                if power
+                    .waiting_start()
+                    .is_some_and(|order| sets_all(order, &cleanup.bios)) => {}
+            Some(why) => {
+                power.cleanup = Some(cleanup);
+                if power.waiting_start().is_some() {
+                    let name = &self.named_machine(by.machine)?.name;
+                    let why = format!(
+                        "BIOS settings of an unfinished action may still be pending ({why}); to accept them, run `muster machines power cancel {name}`, and try again"
+                    );
+                    self.end_power(context, power, PowerPhase::Failed, &why, by.node);
+                    return Ok(());
+                }
             }
         }
         self.write_power(context, power);
@@ -112,6 +135,11 @@ impl State {
             _ => Err(Rejection::Conflict(super::BMC_IN_USE.to_owned())),
         }
     }
+}
+
+/// Whether an action gives each of these BIOS settings a value of its own.
+fn sets_all(order: &PowerOrder, settings: &BiosSettings) -> bool {
+    matches!(order.change.as_deref(), Some(BmcChange::Bios(wanted)) if settings.keys().all(|name| wanted.contains_key(name)))
 }
 
 /// A new action decides whether the machine runs. If it does not get as far as that, it owes the start.
