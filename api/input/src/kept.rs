@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 
 use muster_model::access::ADMIN;
 use muster_model::{
-    Feature, HIDDEN, Object, ObjectKind, Params, Revision, Sealed, State, User, Webhook,
+    BIOS_PARAM, Feature, HIDDEN, Object, ObjectKind, Params, Revision, Sealed, State, User,
+    Webhook, bios_passwords,
 };
 use muster_types::fields::lookup;
 use muster_types::{Problem, ProblemReason};
@@ -134,6 +135,11 @@ fn keep_params(
         }
         _ => true,
     });
+    for name in bios_passwords::hidden_in(sent.get(BIOS_PARAM)).map(bios_passwords::sealed_name) {
+        if let Some(sealed) = known.sealed.get(&name) {
+            kept.insert(name, sealed.clone());
+        }
+    }
     !kept.is_empty()
 }
 
@@ -192,8 +198,19 @@ fn with_hidden_parts(object: &Object) -> Vec<String> {
         // The check of the URL says so.
         fields.remove("url");
     }
-    let params = object.params().into_iter().flat_map(|params| params.plain);
-    let params = params.filter(|(name, value)| has_hidden_part(name, value));
+    let mut params = object
+        .params()
+        .map(|params| params.plain.clone())
+        .unwrap_or_default();
+    for setting in object
+        .sealed()
+        .filter_map(|(name, _)| bios_passwords::setting_of(name))
+    {
+        bios_passwords::remove(params.get_mut(BIOS_PARAM), setting);
+    }
+    let params = params
+        .iter()
+        .filter(|(name, value)| has_hidden_part(name, value));
     secrets::with_hidden_parts(&fields)
         .cloned()
         .chain(params.map(|(name, _)| format!("params.{name}")))

@@ -33,10 +33,18 @@ const CODE_MARKS: [&str; 5] = ["#!/", "#cloud-config", "curl ", "wget ", "git cl
 
 /// Puts [`HIDDEN`] in place of the secrets in the fields of an object.
 pub fn hide(kind: ObjectKind, fields: &mut Fields) {
-    let is_credential = kind != ObjectKind::Webhook || is_chat(fields);
-    let whole = credential_field(kind).filter(|_| is_credential);
-    if let Some(value) = whole.and_then(|name| fields.get_mut(name)) {
-        *value = HIDDEN.into();
+    for &name in credential_fields(kind) {
+        let is_credential = match kind {
+            ObjectKind::Webhook => is_chat(fields),
+            ObjectKind::PowerDriver => fields
+                .get(name)
+                .and_then(Value::as_str)
+                .is_some_and(urls::may_have_token_in_path),
+            _ => true,
+        };
+        if let Some(value) = fields.get_mut(name).filter(|_| is_credential) {
+            *value = HIDDEN.into();
+        }
     }
     let key = fields.get(kind.key_field()).cloned();
     hide_fields(fields);
@@ -129,8 +137,10 @@ pub fn with_hidden_parts(fields: &Fields) -> impl Iterator<Item = &String> {
 
 /// Whether [`hide`] has hidden something in these fields. Nodes up to 0.5.0 would store the placeholder.
 pub fn has_hidden(kind: ObjectKind, fields: &Fields) -> bool {
-    let whole = credential_field(kind).and_then(|name| fields.get(name));
-    whole.is_some_and(|value| *value == HIDDEN) || with_hidden_parts(fields).next().is_some()
+    let mut whole = credential_fields(kind)
+        .iter()
+        .filter_map(|name| fields.get(*name));
+    whole.any(|value| *value == HIDDEN) || with_hidden_parts(fields).next().is_some()
 }
 
 /// Whether a field of this map is [`HIDDEN`], as a whole or in part.
@@ -150,12 +160,11 @@ pub fn called_urls(kind: ObjectKind) -> &'static [&'static str] {
     }
 }
 
-/// The field that can be a credential as a whole.
-fn credential_field(kind: ObjectKind) -> Option<&'static str> {
+/// The fields that can be a credential as a whole.
+fn credential_fields(kind: ObjectKind) -> &'static [&'static str] {
     match kind {
-        ObjectKind::Webhook => Some("url"),
-        ObjectKind::Provider => Some("public_client_secret"),
-        _ => None,
+        ObjectKind::Provider => &["public_client_secret"],
+        _ => called_urls(kind),
     }
 }
 

@@ -120,7 +120,7 @@ pub fn params(state: &State, machine: &Machine, keyring: &Keyring) -> Map<String
     let (mut params, secrets) = context::split(state.params(Some(machine)));
     for secret in secrets {
         if let Some(value) = secret.open(keyring) {
-            params.insert(secret.name, value);
+            secret.put(&mut params, value);
         }
     }
     params
@@ -267,11 +267,14 @@ impl Job {
                 continue;
             };
             let variables = Arc::make_mut(&mut self.seen.variables);
-            match (secret.open(keyring), variables.get_mut(PARAMS)) {
+            match (
+                secret.open(keyring),
+                variables.get_mut(PARAMS).and_then(Value::as_object_mut),
+            ) {
                 (Some(value), Some(params)) if self.masks => {
-                    params[&secret.name] = context::masked(value)
+                    secret.put(params, context::masked(value))
                 }
-                (Some(value), Some(params)) => params[&secret.name] = value,
+                (Some(value), Some(params)) => secret.put(params, value),
                 _ => {
                     lacking.insert(secret.name, "cannot be decrypted; write its value again");
                 }

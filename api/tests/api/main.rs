@@ -12,6 +12,7 @@ mod apply;
 mod artifacts;
 mod audit;
 mod backup;
+mod bios_passwords;
 mod boot_summary;
 mod bulk;
 mod bundle;

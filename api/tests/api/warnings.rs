@@ -233,7 +233,7 @@ async fn a_literal_star_in_a_class_and_a_bios_password_get_warnings() {
         (
             profile(json!({"AdminPassword": "x"})),
             profile(json!({"PasswordStatus": "Locked"})),
-            "is stored unencrypted",
+            "has a password",
         ),
     ] {
         for (object, warns) in [(doubtful, true), (fine, false)] {

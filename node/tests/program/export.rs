@@ -103,7 +103,8 @@ impl Generator {
             }
             ObjectKind::PowerDriver => {
                 let url = format!("{NOWHERE}/{{id}}?token={}", self.secret());
-                json!([{"name": "plugs", "protocol": "hook", "on_url": url, "off_url": url, "query_url": url,
+                let keyed = format!("{NOWHERE}/{{id}}/with/key/0123456789-{}", self.secret());
+                json!([{"name": "plugs", "protocol": "hook", "on_url": keyed, "off_url": url, "query_url": url,
                     "secret": self.secret()}, {"name": "lab", "protocol": "wol"}])
             }
             ObjectKind::Machine => json!([

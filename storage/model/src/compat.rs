@@ -122,6 +122,8 @@ features! {
     PowerCleanup = 8,
     /// A firmware update remembers the version that it replaces.
     FormerVersions = 8,
+    /// Passwords in `bios-settings` are encrypted.
+    BiosPasswords = 8,
 }
 
 impl State {

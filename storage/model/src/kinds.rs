@@ -6,6 +6,7 @@
 //! an object of it to `tests/names/new.jsonl`.
 
 mod artifact;
+pub mod bios_passwords;
 mod bootenv;
 mod certificate;
 mod content;

@@ -40,7 +40,7 @@ pub use kinds::{
     ParamsMut, PowerDriver, Profile, Provider, Purpose, RecordType, RecordValue, Reference,
     RenderedFile, Reservation, Role, SecretField, Settings, SiteDhcp, Subnet, Subnet6, Subnet6Mode,
     SubnetMode, Syslog, Task, Template, UnknownKind, User, Webhook, WebhookFormat, Workflow,
-    WorkflowStep, Zone, ZoneRecord, schema_of,
+    WorkflowStep, Zone, ZoneRecord, bios_passwords, schema_of,
 };
 pub use records::{
     AgentHost, AgentProcess, Agents, Alert, AlertKind, Applied, AppliedBootenv, AppliedField,

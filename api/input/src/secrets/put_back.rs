@@ -7,12 +7,12 @@ use muster_types::values::{replace_leaves, texts};
 use serde_json::Value;
 
 use super::urls::{Syntax, masked};
-use super::{credential_field, subject};
+use super::{credential_fields, subject};
 use crate::merge::Fields;
 
 /// Returns whether there was any. A text that was edited stays as it was sent, so a credential never goes to another host.
 pub fn put_back(sent: &mut Fields, stored: &Object) -> bool {
-    let whole = credential_field(stored.kind());
+    let whole = credential_fields(stored.kind());
     let has_placeholder = sent
         .values()
         .flat_map(texts)
@@ -20,14 +20,14 @@ pub fn put_back(sent: &mut Fields, stored: &Object) -> bool {
     has_placeholder && put_back_fields(sent, &stored.fields(), whole)
 }
 
-/// The field `whole` is hidden as a whole.
-fn put_back_fields(sent: &mut Fields, stored: &Fields, whole: Option<&str>) -> bool {
+/// The fields in `whole` are hidden as a whole.
+fn put_back_fields(sent: &mut Fields, stored: &Fields, whole: &[&str]) -> bool {
     let mut is_changed = false;
     for (name, value) in sent {
         let Some(known) = stored.get(name) else {
             continue;
         };
-        if *value == HIDDEN && whole == Some(name.as_str()) {
+        if *value == HIDDEN && whole.contains(&name.as_str()) {
             value.clone_from(known);
             is_changed = true;
         } else {
@@ -60,7 +60,7 @@ pub(super) fn put_back_inside(name: &str, sent: &mut Value, stored: &Value) -> b
         (Value::Array(items), Value::Array(known)) => {
             put_back_pairs(name, items.iter_mut().zip(known))
         }
-        (Value::Object(fields), Value::Object(known)) => put_back_fields(fields, known, None),
+        (Value::Object(fields), Value::Object(known)) => put_back_fields(fields, known, &[]),
         _ => false,
     }
 }

@@ -130,6 +130,15 @@ pub fn split_chat_url(url: &str) -> Option<(&str, &str)> {
 }
 
 /// `url` has no scheme.
+/// Whether a part of the path is long enough to be a key, as in the hooks of Home Assistant and IFTTT.
+pub fn may_have_token_in_path(url: &str) -> bool {
+    let (without_query, _) = split_before(url, |sign| sign == '?');
+    without_query
+        .split('/')
+        .skip(3)
+        .any(|part| part.len() >= TOKEN_LENGTH_MIN)
+}
+
 fn masked_url(url: &str, syntax: Syntax) -> String {
     let url = masked_properties(url, syntax);
     let (authority, rest) = split_authority(&url, syntax);

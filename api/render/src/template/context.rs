@@ -7,7 +7,9 @@ use std::sync::Arc;
 use muster_input::params::netplan;
 use muster_raft::{Keyring, Purpose};
 use muster_storage::State;
-use muster_storage::model::{Bootenv, HIDDEN, Machine, Medium, Sealed, Sha256};
+use muster_storage::model::{
+    BIOS_PARAM, Bootenv, HIDDEN, Machine, Medium, Sealed, Sha256, bios_passwords,
+};
 use muster_storage::state::{Kept, ParamValue};
 use muster_types::values::replace_leaves;
 use serde_json::{Map, Value, json};
@@ -61,12 +63,23 @@ const ANY_ADDRESS: &str = "192.0.2.1";
 #[derive(Clone, Debug)]
 pub(super) struct Secret {
     pub name: String,
+    /// The BIOS setting, if only that part of the param is secret.
+    pub setting: Option<String>,
     /// For which it is sealed.
     pub place: String,
     pub sealed: Sealed,
 }
 
 impl Secret {
+    /// Puts its value, or one that stands for it, into the params.
+    pub fn put(&self, params: &mut Map<String, Value>, value: Value) {
+        if let Some(setting) = &self.setting {
+            bios_passwords::insert(params.get_mut(&self.name), setting, value);
+        } else {
+            params.insert(self.name.clone(), value);
+        }
+    }
+
     /// Its value; none when it does not open.
     pub fn open(&self, keyring: &Keyring) -> Option<Value> {
         let opened = keyring.open_sealed(Purpose::Params, &self.sealed, &self.place);
@@ -84,19 +97,41 @@ pub(super) fn masked(mut secret: Value) -> Value {
 pub(super) fn split(values: BTreeMap<&str, ParamValue<'_>>) -> (Map<String, Value>, Vec<Secret>) {
     let mut params = Map::new();
     let mut secrets = Vec::new();
-    for (name, found) in values {
+    for (&name, found) in &values {
         match found.value {
             Kept::Plain(value) => {
                 params.insert(name.to_owned(), value.clone());
             }
-            Kept::Sealed(sealed) => secrets.push(Secret {
-                name: name.to_owned(),
+            Kept::Sealed(sealed) if is_in_effect(&values, name, found) => secrets.push(Secret {
+                name: bios_passwords::param_of(name).to_owned(),
+                setting: bios_passwords::setting_of(name).map(str::to_owned),
                 place: found.from.place(name),
                 sealed: sealed.clone(),
             }),
+            Kept::Sealed(_) => {}
         }
     }
+    // A template that does not get a password must not take its placeholder for it.
+    for setting in secrets.iter().filter_map(|secret| secret.setting.as_ref()) {
+        bios_passwords::remove(params.get_mut(BIOS_PARAM), setting);
+    }
     (params, secrets)
+}
+
+/// False for a BIOS password of settings that others have replaced.
+fn is_in_effect(
+    values: &BTreeMap<&str, ParamValue<'_>>,
+    name: &str,
+    found: &ParamValue<'_>,
+) -> bool {
+    let Some(setting) = bios_passwords::setting_of(name) else {
+        return true;
+    };
+    let settings = values
+        .get(BIOS_PARAM)
+        .filter(|settings| settings.from == found.from);
+    bios_passwords::hidden_in(settings.and_then(|settings| settings.value.plain()))
+        .any(|hidden| hidden == setting)
 }
 
 /// For whom, and from which node, a template is rendered.

@@ -97,8 +97,10 @@ impl Job {
         };
         for secret in self.seen.secrets.extract_if(.., |it| !is_allowed(&it.name)) {
             let schema = state.param(&secret.name).and_then(|it| it.schema.as_ref());
-            Arc::make_mut(&mut self.seen.variables)[PARAMS][&secret.name] =
-                placeholder(schema.unwrap_or(&Value::Null));
+            let schema = schema.filter(|_| secret.setting.is_none());
+            if let Value::Object(params) = &mut Arc::make_mut(&mut self.seen.variables)[PARAMS] {
+                secret.put(params, placeholder(schema.unwrap_or(&Value::Null)));
+            }
         }
         self.seen.secrets.iter().map(|it| it.name.clone()).collect()
     }

@@ -141,7 +141,8 @@ impl StepScript<'_> {
                 .iter()
                 .map(|(name, it)| (name, Kept::Sealed(it)));
             // They are not the machine's own, so it is not enough that some other template names them.
-            let sealed = sealed.filter(|(name, _)| texts.have(name));
+            let sealed =
+                sealed.filter(|(name, _)| texts.have(model::bios_passwords::param_of(name)));
             for (name, value) in plain.chain(sealed) {
                 values.insert(name.as_str(), ParamValue { value, from });
             }
@@ -156,6 +157,7 @@ impl StepScript<'_> {
             .filter(|(name, _)| !given.contains_key(name));
         seen.secrets.extend(sealed.map(|(name, sealed)| Secret {
             name: name.clone(),
+            setting: None,
             place: model::Job::place(name),
             sealed: sealed.clone(),
         }));

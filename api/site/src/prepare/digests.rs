@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use muster_input::merge::Fields;
 use muster_raft::{Cluster, Digester, Keyring, Purpose};
-use muster_storage::model::{Bmc, Object, ObjectKind, Sealed, Webhook};
+use muster_storage::model::{BIOS_PARAM, Bmc, Object, ObjectKind, Sealed, Webhook, bios_passwords};
 use muster_storage::state::Owner;
 use serde_json::{Value, json};
 
@@ -114,7 +114,13 @@ impl Digests {
         if let Object::Param(_) = object {
             fields.extend(sealed.map(|(_, value)| ("default".to_owned(), value)));
         } else if let Some(params) = fields.get_mut("params").and_then(Value::as_object_mut) {
-            params.extend(sealed);
+            for (name, value) in sealed {
+                if let Some(setting) = bios_passwords::setting_of(&name) {
+                    bios_passwords::insert(params.get_mut(BIOS_PARAM), setting, value);
+                } else {
+                    params.insert(name, value);
+                }
+            }
         } else {
             fields.extend(sealed);
         }

@@ -4,10 +4,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use muster_input::secrets::names::is_password_setting;
 use muster_input::{missing_secret, no_value};
 use muster_raft::{Cluster, Keyring, Purpose};
 use muster_storage::access::{Rights, Target, Verb};
-use muster_storage::model::{Bmc, HIDDEN, Object, ObjectKind, ParamsMut, Record, Sealed, Webhook};
+use muster_storage::model::{
+    BIOS_PARAM, Bmc, Feature, HIDDEN, Object, ObjectKind, ParamsMut, Record, Sealed, Webhook,
+    bios_passwords, is_bios_password,
+};
 use muster_storage::state::{Kept, Owner, value_in};
 use muster_storage::{Command, State, command::PutMode};
 use muster_types::{Code, Problem};
@@ -23,6 +27,8 @@ const HOLDERS_MAX: usize = 2000;
 pub struct Sealing {
     /// Params that are secrets.
     secure: BTreeSet<String>,
+    /// Whether there are passwords in `bios-settings` to encrypt.
+    has_bios_passwords: bool,
     /// Whether an object has a secret outside of params.
     has_secret_field: bool,
     /// The stored objects whose secrets the writer may read. For the others every secret that is sent counts as a
@@ -81,6 +87,11 @@ pub fn sealing(state: &State, objects: &[Object], rights: &Rights) -> Result<Sea
     });
     Ok(Sealing {
         known: known.collect(),
+        has_bios_passwords: state.supports(Feature::BiosPasswords)
+            && objects
+                .iter()
+                .filter_map(Object::params)
+                .any(|params| !plain_bios_passwords(params.plain).is_empty()),
         has_secret_field: objects
             .iter()
             .any(|it| it.bmc().is_some() || muster_input::secret_field(it.kind()).is_some()),
@@ -92,7 +103,7 @@ pub fn sealing(state: &State, objects: &[Object], rights: &Rights) -> Result<Sea
 impl Sealing {
     /// Whether the keyring is needed.
     pub fn is_needed(&self) -> bool {
-        self.has_secret_field || !self.secure.is_empty()
+        self.has_secret_field || self.has_bios_passwords || !self.secure.is_empty()
     }
 
     /// Encrypts the secrets of `objects`, and returns what must be written before them.
@@ -101,6 +112,9 @@ impl Sealing {
             let known = self.known.get(&(object.kind(), object.key()));
             let known = known.map(|record| &record.object);
             seal_object(&self.secure, keyring, object, known)?;
+            if self.has_bios_passwords {
+                seal_bios_passwords(keyring, object, known)?;
+            }
         }
         let mut before = Vec::with_capacity(2 * self.holders.len());
         for record in self.holders {
@@ -126,6 +140,9 @@ fn seal_object(
     object: &mut Object,
     known: Option<&Object>,
 ) -> Result<(), Problem> {
+    if secure.contains(BIOS_PARAM) {
+        open_bios_passwords(keyring, object)?;
+    }
     let (kind, key) = (object.kind(), object.key());
     let owner = Owner { kind, key: &key };
     let seal = |name: &str, field: &str, value: &Value| {
@@ -167,6 +184,63 @@ fn seal_object(
         if let Some(value) = plain.remove(name) {
             let field = format!("params.{name}");
             sealed.insert(name.clone(), seal(name, &field, &value)?);
+        }
+    }
+    Ok(())
+}
+
+/// The settings of `bios-settings` that have a password in plain text.
+fn plain_bios_passwords(params: &BTreeMap<String, Value>) -> Vec<(String, Value)> {
+    let settings = params
+        .get(BIOS_PARAM)
+        .and_then(Value::as_object)
+        .into_iter()
+        .flatten();
+    settings
+        // `bios apply` refuses these names. It must never send the placeholder for another one.
+        .filter(|(setting, value)| {
+            is_bios_password(setting) && *value != HIDDEN && is_password_setting(setting, value)
+        })
+        .map(|(setting, value)| (setting.clone(), value.clone()))
+        .collect()
+}
+
+fn seal_bios_passwords(
+    keyring: &Keyring,
+    object: &mut Object,
+    known: Option<&Object>,
+) -> Result<(), Problem> {
+    let (kind, key) = (object.kind(), object.key());
+    let Some(ParamsMut { plain, sealed }) = object.params_mut() else {
+        return Ok(());
+    };
+    for (setting, password) in plain_bios_passwords(plain) {
+        let name = bios_passwords::sealed_name(&setting);
+        let place = Owner { kind, key: &key }.place(&name);
+        let known = known.and_then(|known| sealed_in(known, &name));
+        sealed.insert(
+            name,
+            seal_value(keyring, &place, BIOS_PARAM, &password, known)?,
+        );
+        bios_passwords::insert(plain.get_mut(BIOS_PARAM), &setting, HIDDEN.into());
+    }
+    Ok(())
+}
+
+/// Puts the passwords back into `bios-settings`, before the param is encrypted as a whole.
+fn open_bios_passwords(keyring: &Keyring, object: &mut Object) -> Result<(), Problem> {
+    let stored = object.clone();
+    let Some(ParamsMut { plain, sealed }) = object.params_mut() else {
+        return Ok(());
+    };
+    for (name, _) in stored.sealed() {
+        if let Some(setting) = bios_passwords::setting_of(name) {
+            bios_passwords::insert(
+                plain.get_mut(BIOS_PARAM),
+                setting,
+                open_with(keyring, &stored, name)?,
+            );
+            sealed.remove(name);
         }
     }
     Ok(())
@@ -241,6 +315,14 @@ pub fn open_value<T: DeserializeOwned>(
     object: &Object,
     name: &str,
 ) -> Result<T, Problem> {
+    open_with(&cluster.keyring().or_problem()?, object, name)
+}
+
+fn open_with<T: DeserializeOwned>(
+    keyring: &Keyring,
+    object: &Object,
+    name: &str,
+) -> Result<T, Problem> {
     let (kind, key) = (object.kind(), object.key());
     let unreadable = || {
         Problem::new(
@@ -250,9 +332,7 @@ pub fn open_value<T: DeserializeOwned>(
     };
     let sealed = sealed_in(object, name).ok_or_else(unreadable)?;
     let place = Owner { kind, key: &key }.place(name);
-    let text = cluster
-        .keyring()
-        .or_problem()?
+    let text = keyring
         .open_sealed(Purpose::Params, sealed, &place)
         .or_problem()?;
     serde_json::from_slice(&text).map_err(|_| unreadable())

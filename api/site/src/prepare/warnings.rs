@@ -7,6 +7,7 @@ use muster_input::outdated_advice;
 use muster_input::secrets;
 use muster_storage::State;
 use muster_storage::access::{Rights, Target, Verb};
+use muster_storage::model::bios_passwords::hidden_in;
 use muster_storage::model::{BIOS_PARAM, LOCAL, Object, ObjectKind, Reference, Settings, Webhook};
 use muster_types::fields;
 
@@ -49,6 +50,11 @@ fn bios_passwords(state: &State, object: &Object) -> Vec<String> {
             .params()
             .and_then(|params| params.plain.get(BIOS_PARAM)),
     };
+    if hidden_in(settings).next().is_some() {
+        return vec![format!(
+            "{BIOS_PARAM}: has a password, so `bios apply` refuses it; remove the password, or move it into a secure param"
+        )];
+    }
     let with_password = settings.filter(|settings| {
         let mut shown = (*settings).clone();
         secrets::hide_inside(BIOS_PARAM, &mut shown);

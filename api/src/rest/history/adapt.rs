@@ -5,7 +5,9 @@ use std::collections::BTreeSet;
 
 use muster_input::{PASSWORD_HASH, keep_nothing};
 use muster_storage::State;
-use muster_storage::model::{Bmc, HIDDEN, LOCAL, Listed as _, Machine, Object, Param, Webhook};
+use muster_storage::model::{
+    BIOS_PARAM, Bmc, HIDDEN, LOCAL, Listed as _, Machine, Object, Param, Webhook,
+};
 use muster_storage::state::take_over;
 use muster_types::{Code, Problem};
 use serde_json::Value;
@@ -198,6 +200,15 @@ fn keep_params(object: &mut Object, present: Option<&Object>) -> Vec<String> {
         }
     }
     gone.retain(|name| !params.plain.contains_key(name));
+    let present_bios = present.and_then(|present| present.params()?.plain.get(BIOS_PARAM));
+    if let Some(Value::Object(settings)) = params.plain.get_mut(BIOS_PARAM) {
+        settings.retain(|setting, value| {
+            let is_lost =
+                *value == HIDDEN && present_bios.and_then(|bios| bios.get(setting)).is_none();
+            gone.extend(is_lost.then(|| format!("{BIOS_PARAM}.{setting}")));
+            !is_lost
+        });
+    }
     gone.iter()
         .map(|name| is_gone(&format!("params.{name}")))
         .collect()

@@ -8,10 +8,11 @@ use muster_site::prepare::{open_secret, open_value};
 use muster_storage::Command;
 use muster_storage::access::{Rights, Target, Verb};
 use muster_storage::command::LifecycleCommand;
-use muster_storage::model::{DeletedMachine, HIDDEN, Machine, Object};
+use muster_storage::model::{BIOS_PARAM, DeletedMachine, HIDDEN, Machine, Object, bios_passwords};
 use muster_types::lifecycle::{self as api, DeletedSecrets, SecretPurge};
 use muster_types::values::Page;
 use muster_types::{Code, Problem};
+use serde_json::json;
 
 use crate::access::Access;
 use crate::rest::handlers::Handlers;
@@ -116,11 +117,10 @@ pub(super) fn opened(app: &App, rights: &Rights, machine: &Machine) -> Result<Ma
         rights.require(Verb::Secrets, &Target::machine(&deleted.machine()))?;
         let object = Object::Machine(deleted.machine());
         // Otherwise the value would be stored unencrypted.
-        for name in deleted
-            .sealed
-            .keys()
-            .filter(|name| app.cluster.read(|state| state.is_secure(name)))
-        {
+        for name in deleted.sealed.keys().filter(|name| {
+            bios_passwords::setting_of(name).is_some()
+                || app.cluster.read(|state| state.is_secure(name))
+        }) {
             secrets
                 .params
                 .insert(name.clone(), open_value(&app.cluster, &object, name)?);
@@ -138,8 +138,22 @@ pub(super) fn opened(app: &App, rights: &Rights, machine: &Machine) -> Result<Ma
 pub(super) fn merge(machine: &mut Machine, secrets: Machine, replaces: bool) -> Vec<String> {
     let mut staying = Vec::new();
     for (name, value) in secrets.params {
-        if !replaces && machine.params.get(&name).is_some_and(|own| own == HIDDEN) {
+        let setting = bios_passwords::setting_of(&name);
+        let own = match setting {
+            Some(setting) => machine
+                .params
+                .get(BIOS_PARAM)
+                .and_then(|settings| settings.get(setting)),
+            None => machine.params.get(&name),
+        };
+        if !replaces && own.is_some_and(|own| own == HIDDEN) {
             staying.push(format!("params.{name}"));
+        } else if let Some(setting) = setting {
+            let settings = machine
+                .params
+                .entry(BIOS_PARAM.to_owned())
+                .or_insert_with(|| json!({}));
+            bios_passwords::insert(Some(settings), setting, value);
         } else {
             machine.params.insert(name, value);
         }

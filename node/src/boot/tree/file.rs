@@ -5,7 +5,7 @@ use muster_input::params::ssh_keys;
 use muster_raft::Keyring;
 use muster_render::machine_token;
 use muster_render::template::{self, Job, NodeView, RenderContext};
-use muster_storage::model::{self, Machine, RenderedFile};
+use muster_storage::model::{self, BIOS_PARAM, Machine, RenderedFile, bios_passwords};
 use muster_storage::state::Kept;
 use muster_storage::{Feature, State};
 use serde_json::{Map, Value};
@@ -163,6 +163,13 @@ impl Tree {
     }
 }
 
+fn withhold(params: &mut Map<String, Value>, secret: &str) {
+    params.remove(secret);
+    if let Some(setting) = bios_passwords::setting_of(secret) {
+        bios_passwords::remove(params.get_mut(BIOS_PARAM), setting);
+    }
+}
+
 /// Removes the site-wide secrets for a machine in a pool. A free one counts too, because its last holder may still have
 /// a token of its boot. Those that an install uses are in the files of its bootenv.
 fn withhold_from_tenant(state: &State, machine: &Machine, params: &mut Map<String, Value>) {
@@ -171,7 +178,7 @@ fn withhold_from_tenant(state: &State, machine: &Machine, params: &mut Map<Strin
     }
     for (name, found) in state.params(Some(machine)) {
         if found.from.is_site_wide() && (found.value.plain().is_none() || state.is_secure(name)) {
-            params.remove(name);
+            withhold(params, name);
         }
     }
 }
@@ -185,7 +192,7 @@ fn withhold_secrets(state: &State, machine: &Machine, params: &mut Map<String, V
         let is_secret = matches!(found.value, Kept::Sealed(_)) || state.is_secure(name);
         let uses = |pack: &model::Content| pack.uses_param(name);
         if is_secret && (all || state.all().any(uses)) {
-            params.remove(name);
+            withhold(params, name);
         }
     }
 }

@@ -40,7 +40,7 @@ impl Object {
 /// Secrets are stored in other fields than people write them in.
 fn public_name(stored: &str) -> String {
     match stored.split_once('.') {
-        Some(("sealed", param)) => format!("params.{param}"),
+        Some(("sealed", param)) => format!("params.{}", super::bios_passwords::param_of(param)),
         Some((outer, _)) if outer != "bmc" => stored.to_owned(),
         _ => stored
             .trim_end_matches("_sealed")

@@ -118,7 +118,9 @@ impl Object {
             for (_, value) in plain.iter_mut().filter(|(name, _)| secure(name)) {
                 *value = HIDDEN.into();
             }
-            let sealed = std::mem::take(sealed).into_keys();
+            let sealed = std::mem::take(sealed)
+                .into_keys()
+                .filter(|name| super::bios_passwords::setting_of(name).is_none());
             plain.extend(sealed.map(|name| (name, HIDDEN.into())));
         }
         if let Some(SecretField { plain, sealed, .. }) = self.secret()

@@ -33,7 +33,7 @@ impl State {
             Some(Kept::Sealed(_)) => {
                 return Err(invalid(
                     BIOS_PARAM,
-                    "is encrypted, and a value in it may be a password, which Muster does not set; set the param again without one",
+                    "is a secure param, and Muster sets no secret BIOS values; move its secrets into another param",
                 ));
             }
             Some(_) => {

@@ -1,0 +1,113 @@
+//! A password in `bios-settings` is encrypted, and the other settings work as before.
+
+use serde_json::{Value, json};
+
+use crate::common::Api;
+
+const MACHINE: &str = "/api/v1/machines/m1";
+
+fn params(settings: Value) -> Value {
+    json!({"params": {"bios-settings": settings}})
+}
+
+async fn site() -> Api {
+    let api = Api::with_machines(1).await;
+    let template = json!([{"kind": "template", "name": "t", "contents": r#"{{ params["bios-settings"] | json }}"#}]);
+    api.apply(&template).await.expect(200);
+    api.patch(
+        MACHINE,
+        &params(json!({"AdminPassword": "hush", "Sriov": "On"})),
+    )
+    .await
+    .expect(200);
+    api
+}
+
+/// The settings that templates of `m1` get. None of the passwords may be stored in plain text.
+async fn rendered(api: &Api) -> Value {
+    let stored = api
+        .cluster
+        .read(|state| json!([state.machine("m1"), state.profile("global")]).to_string());
+    assert!(!stored.contains("hush"), "{stored}");
+    api.get(&format!("{MACHINE}/render?template=t"))
+        .await
+        .expect(200)
+        .json()
+}
+
+#[tokio::test]
+async fn patches_and_edits_keep_the_password_until_they_remove_it() {
+    let api = site().await;
+    api.patch(MACHINE, &params(json!({"Sriov": "Off"})))
+        .await
+        .expect(200);
+    let shown = api.get(MACHINE).await.json();
+    assert_eq!(
+        shown["params"],
+        json!({"bios-settings": {"AdminPassword": "<secure>", "Sriov": "Off"}})
+    );
+    api.put(MACHINE, &shown).await.expect(200);
+    assert_eq!(
+        rendered(&api).await,
+        json!({"AdminPassword": "hush", "Sriov": "Off"})
+    );
+
+    api.patch(MACHINE, &params(json!({"SysPwd": "<secure>"})))
+        .await
+        .problem(422);
+    api.patch(MACHINE, &params(json!({"AdminPassword": null})))
+        .await
+        .expect(200);
+    assert_eq!(rendered(&api).await, json!({"Sriov": "Off"}));
+}
+
+#[tokio::test]
+async fn two_sets_share_the_settings_and_a_machine_overrides_them_all() {
+    let api = site().await;
+    let apply = async |set: &str, settings: Value| {
+        let profile =
+            json!([{"kind": "profile", "name": "global", "params": {"bios-settings": settings}}]);
+        api.post(&format!("/api/v1/sets/{set}/apply"), &profile)
+            .await
+            .expect(200);
+        api.cluster.read(|state| state.profile("global").cloned())
+    };
+    apply("security", json!({"SysPwd": "hush too"})).await;
+    let stored = apply("tuning", json!({"Cores": 8})).await;
+    assert_eq!(
+        apply("security", json!({"SysPwd": "hush too"})).await,
+        stored
+    );
+    assert_eq!(
+        rendered(&api).await,
+        json!({"AdminPassword": "hush", "Sriov": "On"})
+    );
+
+    api.patch(MACHINE, &params(Value::Null)).await.expect(200);
+    assert_eq!(
+        rendered(&api).await,
+        json!({"SysPwd": "hush too", "Cores": 8})
+    );
+    apply("security", json!({"Tpm": "On"})).await;
+    assert_eq!(rendered(&api).await, json!({"Tpm": "On", "Cores": 8}));
+}
+
+#[tokio::test]
+async fn the_password_outlasts_a_deletion_and_the_encryption_of_the_whole_param() {
+    let api = site().await;
+    let undelete = "/api/v1/undelete/machines/m1";
+    api.delete(MACHINE).await;
+    api.post(undelete, &json!({})).await.expect(201);
+    assert_eq!(rendered(&api).await, json!({"Sriov": "On"}));
+
+    api.post(undelete, &json!({"with_secrets": true}))
+        .await
+        .expect(201);
+    api.apply(&json!([{"kind": "param", "name": "bios-settings", "secure": true}]))
+        .await
+        .expect(200);
+    assert_eq!(
+        rendered(&api).await,
+        json!({"AdminPassword": "hush", "Sriov": "On"})
+    );
+}
