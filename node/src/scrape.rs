@@ -119,6 +119,10 @@ const DISCOVERED: Family = (
     "muster_discovered_machines",
     "Discovered machines that wait to be accepted; the same on every node",
 );
+const UNKNOWN: Family = (
+    "muster_unknown_machines",
+    "MACs that have asked this node to boot within a day, and belong to no known or discovered machine; at most 1,000",
+);
 
 const JOBS: Family = (
     "muster_jobs_open",
@@ -152,7 +156,7 @@ const BUDGET_SIZE: Family = (
 );
 
 /// All of them.
-const FAMILIES: [Family; 32] = [
+const FAMILIES: [Family; 33] = [
     HEALTHY,
     HEALTH_STATE,
     SYNC_TIME,
@@ -174,6 +178,7 @@ const FAMILIES: [Family; 32] = [
     STATUSES,
     FIRMWARE,
     DISCOVERED,
+    UNKNOWN,
     BUILD,
     DRAINING,
     LEASES,
@@ -208,6 +213,7 @@ pub fn read(
     cluster: &Cluster,
     addresses: &[ServiceAddress],
     reachability: &crate::reachability::Reachability,
+    unknown_machines: usize,
 ) -> String {
     let mut text = String::new();
     let version = env!("CARGO_PKG_VERSION");
@@ -228,6 +234,7 @@ pub fn read(
     let mut unreachable = reachability.unreachable();
     unreachable.retain(|found| found.node == cluster.node_id());
     family(&mut text, UNREACHABLE, [([].as_slice(), unreachable.len())]);
+    family(&mut text, UNKNOWN, [([].as_slice(), unknown_machines)]);
     let blocked = cluster.read(|state| state.blocked_addresses().len());
     family(&mut text, BLOCKED, [([].as_slice(), blocked)]);
     let held = addresses.iter().map(|it| {

@@ -41,12 +41,15 @@ struct Line {
     bmc_port: Option<u16>,
     /// Why cells were not read.
     left_out: Vec<&'static str>,
+    /// The MACs that were written with a byte of one digit.
+    padded_macs: Vec<Mac>,
 }
 
 pub fn read(table: &Table, notes: &mut Vec<String>) -> Result<Vec<Entry>, Vec<Fault>> {
     let (mut faults, mut entries, mut by_name) = (Vec::new(), Vec::<Entry>::new(), BTreeMap::new());
     let mut sheet_items = 0;
     let mut left_out = BTreeMap::<&str, Vec<usize>>::new();
+    let mut padded_rows = Vec::new();
     for row in &table.rows {
         if faults.len() >= FAULTS_MAX {
             break;
@@ -55,6 +58,7 @@ pub fn read(table: &Table, notes: &mut Vec<String>) -> Result<Vec<Entry>, Vec<Fa
         for why in line.left_out.iter().copied() {
             left_out.entry(why).or_default().push(row.number);
         }
+        padded_rows.extend(line.padded_macs.first().map(|mac| (row.number, *mac)));
         sheet_items += item_count(&line.entry);
         if line.entry
             == (Entry {
@@ -107,6 +111,7 @@ pub fn read(table: &Table, notes: &mut Vec<String>) -> Result<Vec<Entry>, Vec<Fa
             rows.len()
         ))
     }));
+    notes.extend(padding_note(&padded_rows));
     faults.extend(repeats::faults(&entries));
     faults.extend(repeats::share_serials(&mut entries, notes));
     faults.sort_by_key(|it| it.row);
@@ -117,6 +122,28 @@ pub fn read(table: &Table, notes: &mut Vec<String>) -> Result<Vec<Entry>, Vec<Fa
         )]),
         (false, _) => Err(faults),
     }
+}
+
+/// Some systems leave out the leading zero of a byte, but a MAC that was cut off looks the same.
+fn padding_note(rows: &[(usize, Mac)]) -> Option<String> {
+    let ((row, mac), others) = rows.split_first()?;
+    let note = format!(
+        "row {row}: a MAC has a byte of one digit, and was read as {mac}; check that no digit is missing"
+    );
+    Some(match others.len() {
+        0 => note,
+        count => format!("{note} (more such rows: {count})"),
+    })
+}
+
+/// Those MACs of a cell whose twelve digits it does not have.
+fn padded_macs(text: &str) -> Vec<Mac> {
+    let digits =
+        |text: &str| String::from_iter(text.chars().filter(char::is_ascii_hexdigit)).to_lowercase();
+    let written = digits(text);
+    let mut found = macs(text).unwrap_or_default();
+    found.retain(|mac| !written.contains(&digits(&mac.to_string())));
+    found
 }
 
 fn item_count(entry: &Entry) -> usize {
@@ -231,6 +258,9 @@ fn take(line: &mut Line, meaning: &Meaning, cell: &Cell) -> Result<(), String> {
             return Err(format!("the spreadsheet has made {text} of it; {AS_TEXT}"));
         }
         _ => {}
+    }
+    if matches!(meaning, Meaning::Mac | Meaning::BmcMac) {
+        line.padded_macs.extend(padded_macs(text));
     }
     let items = || {
         text.split([',', ';', '|', ' ', '\n'])

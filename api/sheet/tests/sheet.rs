@@ -799,3 +799,15 @@ fn a_guessed_column_that_does_not_fit_is_left_out_with_a_note() {
     let told = BTreeMap::from([("Data MAC".to_owned(), "mac".to_owned())]);
     assert!(read(b"name,mac,Data MAC\nm1,52:54:00:00:00:51,pending\n", &told).is_err());
 }
+
+#[test]
+fn a_mac_that_lacks_a_digit_is_read_with_a_note() {
+    let notes = sheet("name,mac\nm1,52-54-00-00-01-0A\nm2,52:54:00:00:01:0\n")
+        .notes
+        .join("\n");
+    assert!(
+        notes.contains("row 3: a MAC has a byte of one digit, and was read as 52:54:00:00:01:00"),
+        "{notes}"
+    );
+    assert!(!notes.contains("more such rows"), "{notes}");
+}

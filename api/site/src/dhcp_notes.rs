@@ -9,7 +9,7 @@ use muster_raft::Cluster;
 use muster_storage::State;
 use muster_storage::access::Rights;
 use muster_storage::command::{DhcpClient, Traits};
-use muster_storage::model::{Lease, LeaseState, ObjectKind, Reservation, Subnet};
+use muster_storage::model::{Lease, LeaseState, Machine, ObjectKind, Reservation, Subnet};
 use muster_types::dhcp::{DhcpNote, DhcpNoteCode};
 use uuid::Uuid;
 
@@ -25,17 +25,27 @@ pub fn before_install(
     bootenv: &str,
 ) -> Vec<Warning> {
     cluster.read(|state| {
-        let Some(machine) = state.machine_with_uuid(machine) else {
-            return Vec::new();
-        };
-        let warning = |redirect: &Redirect| Warning {
-            kind: ObjectKind::Machine,
-            key: machine.name.clone(),
-            text: redirect.note(rights).text,
-        };
-        let redirects = redirects(state, &machine.macs, Some(bootenv));
-        redirects.iter().map(warning).collect()
+        let machine = state.machine_with_uuid(machine);
+        machine.map_or_else(Vec::new, |machine| {
+            of_install(state, rights, machine, bootenv)
+        })
     })
+}
+
+/// As [`before_install`], for a caller that is reading the state.
+pub fn of_install(
+    state: &State,
+    rights: &Rights,
+    machine: &Machine,
+    bootenv: &str,
+) -> Vec<Warning> {
+    let warning = |redirect: &Redirect| Warning {
+        kind: ObjectKind::Machine,
+        key: machine.name.clone(),
+        text: redirect.note(rights).text,
+    };
+    let redirects = redirects(state, &machine.macs, Some(bootenv));
+    redirects.iter().map(warning).collect()
 }
 
 /// The client of a lease, as far as the lease describes it.

@@ -10,6 +10,7 @@ pub mod node;
 pub mod param_schemas;
 pub mod prepare;
 pub mod query;
+pub mod unknown_machines;
 pub mod user_data;
 pub mod view;
 pub mod visible;

@@ -3,12 +3,11 @@
 //! An agent counts as silent only if no node can have missed its call.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
 
 use muster_raft::Cluster;
 use muster_storage::listing::some_of;
 use muster_storage::model::{Machine, Run};
-use muster_storage::{NodeId, State, Timestamp};
+use muster_storage::{State, Timestamp};
 use muster_types::jobs::Agent;
 use muster_types::liveness::AgentState;
 use serde::{Deserialize, Serialize};
@@ -18,9 +17,6 @@ use crate::node::Question;
 
 /// An agent that lives calls within this time. A node holds its call for 50 s, or tells it to pause for up to 60 s.
 const SILENCE_SECS: u64 = 75;
-
-/// How long another node may take to answer.
-const PATIENCE: Duration = Duration::from_secs(2);
 
 /// How many machines a warning names.
 const NAMED_MAX: usize = 10;
@@ -47,14 +43,10 @@ pub struct AgentLiveness {
 impl AgentLiveness {
     /// Asks all live nodes, about one machine or about all.
     pub async fn gather(cluster: &Cluster, machine: Option<Uuid>) -> Self {
-        let mut asked = Vec::new();
-        for node in cluster.peers() {
-            if node.live || node.own {
-                asked.push(ask(cluster, node.id, machine));
-            }
-        }
         let now = cluster.now();
-        let answers = futures::future::join_all(asked).await;
+        let answers = Question::Agents { machine }
+            .ask_live_nodes::<Heard>(cluster)
+            .await;
         let is_calm = |answer: &Option<Heard>| {
             answer
                 .as_ref()
@@ -97,13 +89,6 @@ impl AgentLiveness {
             _ => AgentState::Unknown,
         }
     }
-}
-
-/// None if the node does not answer. One of 0.4.0 does not know the question.
-async fn ask(cluster: &Cluster, node: NodeId, machine: Option<Uuid>) -> Option<Heard> {
-    let question = serde_json::to_vec(&Question::Agents { machine }).ok()?;
-    let answer = tokio::time::timeout(PATIENCE, cluster.ask(node, question.into())).await;
-    serde_json::from_slice(&answer.ok()?.ok()?).ok()
 }
 
 /// The warning of an order that has machines with silent agents.

@@ -5,17 +5,21 @@ use std::time::Duration;
 
 use futures::future::BoxFuture;
 use ipnet::Ipv4Net;
-use muster_raft::Error;
+use muster_raft::{Cluster, Error};
 use muster_storage::command::DhcpClient;
 use muster_storage::{Mac, NodeId, Timestamp};
 use muster_types::cluster::{Diagnosis, Failure};
 use muster_types::dhcp::{ComparedClient, Exchange};
 use muster_types::leases::DhcpStory;
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 /// How long a probe for DHCP servers waits inside another request. Clients try the next node after three seconds.
 pub const QUICK_PROBE: Duration = Duration::from_millis(1500);
+
+/// How long another node may take to answer from its memory.
+const PATIENCE: Duration = Duration::from_secs(2);
 
 /// The subject of a query.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -60,6 +64,8 @@ pub enum Question {
         /// What `Consoles::answer` takes.
         request: Value,
     },
+    /// Which unknown MACs have asked it to boot. The answer is a list of [`crate::unknown_machines::Sighting`].
+    UnknownMachines,
     /// Tells the node to send a Wake-on-LAN packet. The answer has the addresses that it went to.
     Wake(Wake),
     /// Tells the node to fail now, if the others can go on without it.
@@ -67,6 +73,25 @@ pub enum Question {
         /// How.
         how: Failure,
     },
+}
+
+impl Question {
+    /// The answer of each live node. None for one that is too slow, or too old to know the question.
+    pub async fn ask_live_nodes<T: DeserializeOwned>(&self, cluster: &Cluster) -> Vec<Option<T>> {
+        let mut asked = Vec::new();
+        for node in cluster.peers() {
+            if node.live || node.own {
+                asked.push(self.ask(cluster, node.id));
+            }
+        }
+        futures::future::join_all(asked).await
+    }
+
+    async fn ask<T: DeserializeOwned>(&self, cluster: &Cluster, node: NodeId) -> Option<T> {
+        let question = serde_json::to_vec(self).ok()?;
+        let answer = tokio::time::timeout(PATIENCE, cluster.ask(node, question.into())).await;
+        serde_json::from_slice(&answer.ok()?.ok()?).ok()
+    }
 }
 
 /// A Wake-on-LAN packet to send.

@@ -18,7 +18,7 @@ pub use hardware::{discovered, inventory, power};
 pub use health::{firmware, health};
 pub use ipv6::{addresses6, dhcp6_answers};
 pub use jobs::{check_fetch, job, job_machine, shown_phase, skipped_machine};
-pub use lifecycle::{lifecycle, lifecycle_field, overwritten, spared};
+pub use lifecycle::{lifecycle, lifecycle_field, overwritten, reported_reason, spared};
 pub use nodes::{node_status, nodes};
 pub use placed::{placed, placement};
 

@@ -15,7 +15,9 @@ use muster_input::secrets;
 use muster_storage::State;
 use muster_storage::access::{Rights, Scope, Target, Verb};
 use muster_storage::journal::LeasePeriod;
-use muster_storage::model::{Fact, HIDDEN, Lease, Mac, Object, ObjectKind, Record, Step};
+use muster_storage::model::{
+    Fact, HIDDEN, InstallPhase, Lease, Mac, Object, ObjectKind, Record, Step,
+};
 use muster_types::fields::{ADDRESSES6, BOOTENV_BY_JOB, DISK, INSTALL, OWNED_BY, STATUS};
 use muster_types::leases;
 use muster_types::machines::BootStep;
@@ -38,11 +40,20 @@ pub fn booted(rights: &Rights) -> bool {
     reads_causes(rights, ObjectKind::Machine)
 }
 
-/// A step of a boot, as far as it may be read.
-pub fn step(rights: &Rights, state: &State, fact: &Fact) -> BootStep {
+/// A step of a boot of the machine with this UUID, as far as it may be read.
+pub fn step(rights: &Rights, state: &State, uuid: Uuid, fact: &Fact) -> BootStep {
     let mut shown = view::fact(state, fact);
     if hides_reason(rights, &fact.step) {
         HIDDEN_REASON.clone_into(&mut shown.why);
+    }
+    if let Step::Install {
+        phase: InstallPhase::Failed,
+        ..
+    } = fact.step
+        && field(rights, &machine(state, uuid), "report")
+        && let Some(reason) = view::reported_reason(state, uuid, fact.at)
+    {
+        shown.why = reason;
     }
     shown
 }

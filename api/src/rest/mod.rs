@@ -85,6 +85,7 @@ fn handlers() -> Handlers {
         machines::boots::bind,
         machines::consoles::bind,
         machines::discovered::bind,
+        machines::unknown::bind,
         machines::marks::bind,
         machines::hosts::bind,
         machines::health::bind,

@@ -124,9 +124,8 @@ fn tag(route: &Route) -> &str {
         "import" if route.path.ends_with("/leases") => "leases",
         "dhcp" => "leases",
         "setup" => "subnets",
-        "boot" | "boots" | "discovered" | "hosts" | "import" | "marks" | "deleted-secrets" => {
-            "machines"
-        }
+        "boot" | "boots" | "discovered" | "hosts" | "import" | "marks" | "deleted-secrets"
+        | "unknown-machines" => "machines",
         "built-in" => "content",
         "pooled" | "pool-usage" => "claims",
         "exec" => "jobs",

@@ -11,7 +11,7 @@ use futures::future::join_all;
 use muster_site::node::HostNetwork;
 use muster_storage::Feature;
 use muster_storage::access::{Target, Verb};
-use muster_storage::model::{ObjectKind, Pool};
+use muster_storage::model::{ObjectKind, Pool, Settings};
 use muster_types::Problem;
 use muster_types::setup::{
     self as api, DhcpMode, NetworksQuery, NodeNetwork, NodeNetworks, SiteAnswers, SiteFile,
@@ -71,6 +71,8 @@ async fn examine(app: &App, network: &HostNetwork) -> NodeNetwork {
         subnet: state
             .subnet_with(&[address], address)
             .map(|subnet| subnet.name.clone()),
+        asks_about_unknown: is_new_site(state)
+            && state.settings().unknown_bootenv == Settings::hold(),
         suggested: SiteAnswers {
             name: format!("net-{}", network.address.network()).replace('.', "-"),
             cidr: network.address.trunc().to_string(),
@@ -83,11 +85,15 @@ async fn examine(app: &App, network: &HostNetwork) -> NodeNetwork {
             router: network.gateway,
             dns_servers: network.dns_servers.clone(),
             ssh_keys: Vec::new(),
-            // A site that already runs has made its choice.
-            protect_in_use: state.supports(Feature::MachineUses)
-                && state.boot_subnets().next().is_none(),
+            protect_in_use: state.supports(Feature::MachineUses) && is_new_site(state),
+            unknown_bootenv: None,
         },
     })
+}
+
+/// A site that already runs has chosen its settings.
+fn is_new_site(state: &muster_storage::State) -> bool {
+    state.boot_subnets().next().is_none()
 }
 
 /// One of the two middle quarters of a network, because hosts with fixed addresses are usually at its ends.

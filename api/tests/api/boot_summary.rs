@@ -47,11 +47,11 @@ async fn the_summary_says_what_a_machine_does_next() {
 }
 
 #[tokio::test]
-async fn the_summary_for_an_unknown_mac_has_both_commands_in_one_line() {
+async fn the_summary_for_an_unknown_mac_has_its_command_in_one_line() {
     let plan = explain(&Api::new().await, 1).await;
     assert_eq!(plan["reason_code"], "unregistered");
     let summary = plan["summary"].as_str().unwrap();
-    for part in ["waits, because", "machines add", "machines install"] {
+    for part in ["waits, because", "machines install NAME --mac"] {
         assert!(summary.contains(part), "{summary}");
     }
     assert_eq!(summary.lines().count(), 1);

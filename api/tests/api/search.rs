@@ -84,6 +84,11 @@ async fn a_mistake_in_a_query_is_refused_and_named() {
     for (parameter, value, advice) in [
         ("where", "bootnev!=local", "did you mean `bootenv`?"),
         ("where", "install.phse!=open", "did you mean `phase`?"),
+        (
+            "where",
+            "phase=installing",
+            "did you mean `status=installing`?",
+        ),
         ("where", "phase=instaled", "did you mean `installed`?"),
         ("where", "", "expected a field"),
         ("where", "name=", "expected a value"),

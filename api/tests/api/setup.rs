@@ -84,6 +84,7 @@ async fn answers_that_could_not_be_applied_are_refused() {
         ("name", json!("a\n---\nkind: user")),
         ("cidr", json!("office")),
         ("pool", Value::Null),
+        ("unknown_bootenv", json!("deb")),
         ("pool", json!("198.51.100.1-198.51.100.9")),
         ("ssh_keys", json!(["no key"])),
     ] {
@@ -122,4 +123,16 @@ async fn the_setup_needs_write_on_all_subnets() {
             assert_eq!(answer.status, status, "{user}, {request}: {}", answer.text);
         }
     }
+}
+
+#[tokio::test]
+async fn the_answer_about_unknown_machines_does_not_hinder_discovery() {
+    const EXPLAIN: &str = "boot/explain?mac=52:54:00:00:00:99";
+    let api = applied("unknown_bootenv", json!("local")).await;
+    assert_eq!(read(&api, EXPLAIN).await["target"], "local");
+    api.patch("/api/v1/subnets/office", &json!({"discovery": true}))
+        .await
+        .expect(200);
+    let rule = read(&api, EXPLAIN).await["rule"].to_string();
+    assert!(rule.contains("`discovery` of subnet `office`"), "{rule}");
 }

@@ -45,6 +45,8 @@ endpoints! {
     pub const GET_TIMELINE: Endpoint<Page<BootStep>> = get("/machines/{key}/timeline", OfKind(Read));
     /// The latest steps of all machines that are booting or have booted lately.
     pub const LIST_BOOTS: Endpoint<Page<Boot>, (), BootsQuery> = get("/boots", Right(Read, Scope::MACHINES));
+    /// The MACs that have recently asked a live node to boot, and belong to no known or discovered machine. Newest first.
+    pub const LIST_UNKNOWN_MACHINES: Endpoint<Page<UnknownMachine>> = get("/unknown-machines", Right(Read, Scope::MACHINES));
     /// The params of a machine, each with its value and where that is set.
     pub const GET_MACHINE_PARAMS: Endpoint<Page<EffectiveParam>> = get("/machines/{key}/params", OfKind(Read));
     /// Machines with their addresses and all their params but the secure ones, for tools such as Ansible.
@@ -124,6 +126,10 @@ pub struct InstallOrder {
     /// As `power`, but from an iPXE ISO in the BMC's virtual drive, for networks without PXE.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub virtual_media: bool,
+    /// If no machine has this name, create it with these MACs in the same write. This needs the permission `write`. An
+    /// existing machine must have all of them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub macs: Vec<Mac>,
 }
 
 /// A request to lock a machine.
@@ -206,6 +212,24 @@ words! {
 }
 
 answers! {
+    /// A NIC that has asked to boot, and belongs to no known or discovered machine.
+    pub struct UnknownMachine {
+        /// Its MAC.
+        pub mac: String = MAC,
+        /// The address that it last had or was offered.
+        pub address: Option<String> = ADDRESS,
+        /// When it first asked.
+        pub first_seen: Time,
+        /// When it last asked.
+        pub last_seen: Time,
+        /// How many of its requests the nodes have seen. One boot makes several.
+        pub times: u32 = 3,
+        /// What it gets now: `hold`, `local` or a bootenv.
+        pub boots: String = "hold",
+        /// A machine that has never booted, and whose MAC looks like a typo of this one.
+        pub similar_to: Option<String> = "m1",
+    }
+
     /// A machine that was offered to a pool.
     pub struct PooledMachine {
         /// Name of the machine.

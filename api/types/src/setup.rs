@@ -67,6 +67,9 @@ pub struct SiteAnswers {
     /// Whether to turn on the setting `protect_in_use`.
     #[serde(default)]
     pub protect_in_use: bool,
+    /// What unknown machines boot: `local` or `hold`. Without it, the setting `unknown_bootenv` stays as it is.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub unknown_bootenv: Option<String>,
 }
 
 answers! {
@@ -90,6 +93,8 @@ answers! {
         pub probe_error?: Option<String> = "Operation not permitted",
         /// The subnet that already has this address.
         pub subnet?: Option<String> = "office",
+        /// True if the site has not chosen yet what unknown machines boot. `local` suits the mode `proxy`, and `hold` the other.
+        pub asks_about_unknown?: bool,
         /// The answers that suit this network.
         pub suggested: SiteAnswers,
     }

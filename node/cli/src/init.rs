@@ -61,6 +61,10 @@ pub async fn run(context: &Context, options: &InitOptions) -> Result<(), Error> 
         .complete(prompt, &network, status::site_keys(context).await?)?;
     let call = Call::to(&MAKE_SITE_FILE, &[]).body(&answers).newer();
     let text = context.client.ask(call).await?.text;
+    if answers.unknown_bootenv.is_some() && !text.contains("unknown_bootenv") {
+        let advice = "this node is too old for --unknown; leave it out, and change the setting `unknown_bootenv` afterwards";
+        return Err(Error::Failed(advice.to_owned()));
+    }
     File::create_new(&options.out)
         .and_then(|mut out| out.write_all(text.as_bytes()))
         .map_err(|error| {

@@ -136,6 +136,22 @@ fn lines(
     }
 }
 
+/// What a node would answer to a DISCOVER. Silence has no address.
+fn discover_line(field: &dyn Fn(&str) -> String) -> String {
+    let answer = match field("address").parse::<Ipv4Addr>() {
+        Ok(address) => format!("{} {address}", field("outcome")),
+        Err(_) => field("outcome"),
+    };
+    format!(
+        "{} (answers first: {}), subnet {}, client {}: {answer}; {}",
+        field("node"),
+        field("first"),
+        field("subnets"),
+        field("mac"),
+        field("why")
+    )
+}
+
 /// A title, and below it a table; nothing if there are no items.
 fn section(title: &str, items: &[impl Serialize], columns: &[&str]) -> String {
     match items {
@@ -201,18 +217,7 @@ fn for_people(key: &str, story: &LeaseStory) -> String {
             "at", "revision", "what", "address", "mac", "machine", "node", "rule", "actor",
         ],
     );
-    text += &lines("A DISCOVER now", &story.dhcp.now, |it| {
-        format!(
-            "{} (answers first: {}), subnet {}, client {}: {} {}; {}",
-            it("node"),
-            it("first"),
-            it("subnets"),
-            it("mac"),
-            it("outcome"),
-            it("address"),
-            it("why")
-        )
-    });
+    text += &lines("A DISCOVER now", &story.dhcp.now, discover_line);
     text += &section(
         "DHCPv6 now (an address follows from prefix and MAC, and has no lease)",
         &story.dhcp6,

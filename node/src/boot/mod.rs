@@ -22,6 +22,7 @@ pub mod recorder;
 mod report;
 pub mod script;
 mod send_file;
+mod sightings;
 mod target;
 mod tree;
 

@@ -12,13 +12,16 @@ use std::time::{Duration, Instant};
 
 use muster_api::{App, Shared, audit};
 use muster_raft::{Cluster, Error};
+use muster_site::unknown_machines::{BootRequest, Sighting, is_unknown};
 use muster_storage::model::{Bootenv, Seen, Step};
 use muster_storage::{Command, State, Timestamp};
+use muster_types::cluster::SYNTHETIC;
 use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
 use uuid::Uuid;
 
+use super::sightings::Sightings;
 use super::{Requester, metrics};
 use crate::spans::{Span, Spans, TraceId, Visit};
 
@@ -51,6 +54,8 @@ pub struct Recorder {
     requesters: Arc<Mutex<HashMap<IpAddr, Uuid>>>,
     /// Until when nothing is noted about the clients that read from media.
     readers: Arc<Mutex<foldhash::HashMap<IpAddr, Instant>>>,
+    /// Unknown machines have no timelines.
+    unknown: Arc<Mutex<Sightings>>,
     /// What writes the audit record, once it runs.
     app: Arc<OnceLock<Weak<App>>>,
     cluster: Cluster,
@@ -79,6 +84,7 @@ impl Recorder {
             queue,
             requesters: Arc::default(),
             readers: Arc::default(),
+            unknown: Arc::default(),
             app: Arc::default(),
             cluster,
         }
@@ -99,6 +105,29 @@ impl Recorder {
     /// Notes a fact, if there is room.
     pub fn note(&self, machine: Uuid, step: Step, visit: Visit) {
         self.take(machine, step, visit, true);
+    }
+
+    /// Remembers a request to boot if its MAC is unknown, and not that of a drill.
+    pub fn note_unknown(&self, request: BootRequest) {
+        let BootRequest { mac, address, .. } = request;
+        if mac == SYNTHETIC || !self.cluster.read(|state| is_unknown(state, mac)) {
+            return;
+        }
+        let now = self.cluster.now();
+        let is_news = self.unknown.lock().note(request, now);
+        if is_news {
+            let address = address.map(tracing::field::display);
+            tracing::info!(%mac, address, "an unknown machine asks to boot; see `muster machines unknown`");
+        }
+    }
+
+    /// The MACs that have recently asked this node to boot, and are still unknown.
+    pub fn unknown_machines(&self) -> Vec<Sighting> {
+        let now = self.cluster.now();
+        let mut sightings = self.unknown.lock().recent(now);
+        self.cluster
+            .read(|state| sightings.retain(|sighting| is_unknown(state, sighting.request.mac)));
+        sightings
     }
 
     /// Notes now and then that a client reads from a medium, if its boot is watched for progress. The step is the same

@@ -18,6 +18,7 @@ use std::time::{Duration, Instant};
 
 use dhcproto::v4::{CLIENT_PORT, MessageType};
 use muster_raft::Cluster;
+use muster_site::unknown_machines::BootStage;
 use muster_storage::command::Sent;
 use muster_storage::model::NodeId;
 use muster_storage::state::Classified;
@@ -481,6 +482,9 @@ impl Service {
     fn silent(&self, exchange: &Exchange, reason: Reason) {
         metrics::silent(std::iter::once(exchange.request.kind), reason.label());
         self.remember_silence(exchange, reason);
+        if reason == Reason::NoReservation {
+            self.note_unknown_boot(&exchange.request, None, BootStage::Refused);
+        }
     }
 
     fn remember_silence(&self, exchange: &Exchange, reason: Reason) {

@@ -6,14 +6,15 @@ use std::time::{Duration, Instant};
 
 use metrics::{counter, describe_counter};
 use muster_raft::Cluster;
-use muster_storage::model::AlertKind;
+use muster_site::unknown_machines::{BootRequest, BootStage};
+use muster_storage::model::{AlertKind, Subnet6Mode};
 use muster_storage::{NodeId, State};
 use parking_lot::Mutex;
 
 use super::boot_url::BootServers;
 use super::client::{self, Arrival};
 use super::decide::{Answer, NodeStatus, Silence, decide};
-use super::message::Packet;
+use super::message::{MessageType, Packet};
 use super::peers::ListeningPeers;
 use super::sockets::{CLIENT_PORT, Datagram, SERVER_PORT, ServerSocket};
 use crate::boot::first_loader::LoaderFiles;
@@ -125,7 +126,13 @@ impl Service {
             frame_source: datagram.frame_source,
             link,
         };
-        let outcome = match self.decide(&packet, &arrival) {
+        let decision = self.decide(&packet, &arrival);
+        if matches!(decision, Ok(_) | Err(Silence::UnknownClient))
+            && let Some(request) = self.boot_request(&packet, &arrival)
+        {
+            self.dhcp.options().recorder.note_unknown(request);
+        }
+        let outcome = match decision {
             Ok(answer) => self.carry_out(answer, socket, datagram, visit),
             Err(silence) => {
                 self.note_silence(silence, &packet);
@@ -206,6 +213,27 @@ impl Service {
             tokio::spawn(alert::raise(self.cluster.clone(), alert));
         }
         answer.reply.message.kind.label()
+    }
+
+    /// The Solicit of boot firmware, as the list of unknown machines would have it.
+    fn boot_request(&self, packet: &Packet, arrival: &Arrival) -> Option<BootRequest> {
+        client::firmware(&packet.message.options)
+            .filter(|_| packet.message.kind == MessageType::Solicit)?;
+        let mac = client::mac(packet, arrival)?;
+        self.cluster.read(|state| {
+            let subnet = client::subnet(state, packet, arrival)?;
+            let network = subnet.address_of(mac).into();
+            let (address, stage) = match subnet.mode == Subnet6Mode::KnownOnly {
+                true => (None, BootStage::Refused),
+                false => (Some(network), BootStage::Dhcp),
+            };
+            Some(BootRequest {
+                mac,
+                address,
+                network,
+                stage,
+            })
+        })
     }
 
     fn note_silence(&self, silence: Silence, packet: &Packet) {

@@ -1,7 +1,7 @@
 //! The alerts of the last day, and which of them tell of something that is still wrong.
 
 use muster_site::view;
-use muster_storage::event::Subject;
+use muster_storage::event::{Change, Subject};
 use muster_storage::model::{AlertKind, LeaseState};
 use muster_storage::{State, Timestamp};
 use serde_json::Value;
@@ -41,12 +41,7 @@ pub(super) fn last(state: &State, now: Timestamp, most: usize) -> Vec<Alert> {
         (age_secs < REPORTED_SECS).then(|| Alert {
             at: change.at.to_string(),
             kind: alert.trouble.label().to_owned(),
-            about: about(&view::subject(
-                state,
-                &change.subject,
-                change.revision,
-                change.at,
-            )),
+            about: about(&subject(state, change, &alert.trouble)),
             present: present(state, &alert.trouble, age_secs),
             object: object(state, &alert.trouble),
         })
@@ -55,6 +50,18 @@ pub(super) fn last(state: &State, now: Timestamp, most: usize) -> Vec<Alert> {
     alerts.reverse();
     alerts.truncate(most);
     alerts
+}
+
+/// An alert as its event has it, but with the installer's own reason. Who may run the doctor may read all reports.
+fn subject(state: &State, change: &Change, trouble: &AlertKind) -> Value {
+    let mut shown = view::subject(state, &change.subject, change.revision, change.at);
+    if let AlertKind::InstallFailed { machine, .. } = trouble
+        && let Some(reason) = view::reported_reason(state, *machine, change.at)
+        && let Some(why) = shown.get_mut("why")
+    {
+        *why = reason.into();
+    }
+    shown
 }
 
 /// What is still wrong, in a short line.

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use muster_render::agent;
 use muster_storage::model::{
-    Arch, BmcCause, DiscoveryRule, HealthLevel, JobPhase, Machine, ObjectKind, PoolPhase,
+    Arch, BmcCause, DiscoveryRule, HealthLevel, JobPhase, Mac, Machine, ObjectKind, PoolPhase,
 };
 use muster_storage::state::{Budget, DISCOVERY, PendingAction};
 use muster_storage::{Feature, State, Timestamp};
@@ -34,6 +34,8 @@ pub struct Machines {
     pub has_idle_rules: bool,
     /// How many machines are on the list of discovered ones.
     pub discovered: usize,
+    /// The unknown machines that wait in their boot loaders. The live nodes tell them.
+    pub held_unknown: Vec<Mac>,
     /// The jobs that are paused, each with the reason.
     pub paused_jobs: Vec<(u64, String)>,
     /// The budgets of memory of which less than a tenth is left.

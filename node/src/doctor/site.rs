@@ -6,8 +6,8 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use muster_raft::{Cluster, Role, VouchedByAll};
 use muster_site::node::Question;
-use muster_site::prepare;
-use muster_storage::model::{Lease, NodeId, Object, ObjectKind, Record, SubnetMode};
+use muster_site::{prepare, unknown_machines};
+use muster_storage::model::{Lease, Mac, NodeId, Object, ObjectKind, Record, SubnetMode};
 use muster_storage::{State, Timestamp};
 use muster_types::cluster::ServiceAddress;
 
@@ -177,11 +177,13 @@ impl Inspector {
             machines: self.cluster.read(super::machines::Machines::of),
             ..Site::default()
         };
-        let (answers, consoles) = tokio::join!(
+        let (answers, consoles, held_unknown) = tokio::join!(
             futures::future::join_all(asked),
             muster_bmc_service::consoles::problems(&self.cluster),
+            self.held_unknown(),
         );
         site.machines.consoles = consoles;
+        site.machines.held_unknown = held_unknown;
         for answer in answers {
             match answer {
                 Ok(node) => site.nodes.push(node),
@@ -189,6 +191,17 @@ impl Inspector {
             }
         }
         site
+    }
+
+    async fn held_unknown(&self) -> Vec<Mac> {
+        let sightings = unknown_machines::gather(&self.cluster).await;
+        let now = self.cluster.now();
+        self.cluster.read(|state| {
+            let held = sightings
+                .iter()
+                .filter(|sighting| sighting.is_held(state, now));
+            held.map(|sighting| sighting.request.mac).collect()
+        })
     }
 
     async fn ask(&self, node: NodeId, probe: bool, forwarders: bool) -> Result<Node, String> {

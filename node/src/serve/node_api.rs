@@ -12,6 +12,7 @@ use muster_bmc_service::consoles::Consoles;
 use muster_bmc_service::drivers::wake;
 use muster_raft::{Answerer, Cluster, Error};
 use muster_site::node::{About, HostNetwork, Node, Question};
+use muster_site::unknown_machines::Sighting;
 use muster_storage::command::DhcpClient;
 use muster_storage::{NodeId, Timestamp};
 use muster_types::cluster::{Diagnosis, NodeFacts, ServiceAddress};
@@ -55,6 +56,10 @@ impl NodeApi {
         })
     }
 
+    fn unknown_machines(&self) -> Vec<Sighting> {
+        self.inspector.dhcp.options().recorder.unknown_machines()
+    }
+
     async fn answer(&self, question: Question, consoles: &Consoles) -> Result<Value, String> {
         match question {
             Question::Facts { probe, forwarders } => {
@@ -69,6 +74,9 @@ impl NodeApi {
             Question::Agents { machine } => Ok(muster_types::values::to_json(
                 &self.agent_calls.heard(machine),
             )),
+            Question::UnknownMachines => {
+                Ok(muster_types::values::to_json(&self.unknown_machines()))
+            }
             Question::Console { request } => consoles.answer(request).await,
             Question::Wake(packet) => wake::send(&self.cluster, packet, &self.networks())
                 .map(|addresses| muster_types::values::to_json(&addresses)),
@@ -89,6 +97,7 @@ impl Node for NodeApi {
                 &self.cluster,
                 &self.service_addresses(),
                 self.inspector.reachability(),
+                self.unknown_machines().len(),
             )
     }
 

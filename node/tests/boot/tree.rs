@@ -40,8 +40,8 @@ async fn unknown_machine_is_told_what_to_do() {
         "{script}"
     );
     assert!(
-        script.contains("muster machines add NAME --mac ")
-            && script.contains("muster machines install NAME --bootenv BOOTENV\n"),
+        script.contains("muster machines install NAME --mac 52:54:00:00:00:99 --bootenv OS\n")
+            && !script.contains("machines add"),
         "{script}"
     );
     assert!(script.contains("\nsleep 10 ||\n"), "{script}");

@@ -13,6 +13,7 @@ use muster_node::boot::Recorder;
 use muster_node::dhcp::{self, Interfaces};
 use muster_node::spans::Spans;
 use muster_raft::Cluster;
+use muster_site::unknown_machines::{BootStage, Sighting};
 use muster_storage::command::PutMode;
 use muster_storage::model::{Arch, LeaseState, Object};
 use muster_storage::{Actor, Command, Proposal, RequestId, State};
@@ -77,12 +78,12 @@ fn with_service(
     with_objects(vec![Object::Subnet(Box::new(subnet()))], client, until);
 }
 
-/// The same for a site with these objects.
+/// The same for a site with these objects. Returns the unknown machines that the node has seen.
 fn with_objects(
     objects: Vec<Object>,
     client: impl FnOnce(&dyn Fn()),
     until: impl Fn(&State) -> bool + Send + Sync + 'static,
-) {
+) -> Vec<Sighting> {
     unshare(CloneFlags::CLONE_NEWNET).expect("root, to make a network namespace");
     run("ip link set lo up");
     let client_thread = nix::unistd::gettid();
@@ -114,6 +115,7 @@ fn with_objects(
                 advertise: IpAddr::V4(NODE),
                 recorder: Recorder::start(cluster.clone(), Spans::default(), stop.clone()),
             };
+            let recorder = options.recorder.clone();
             let serving = tokio::spawn(dhcp::serve(cluster.clone(), options, stop.clone()));
             // An address is registered after its interface is served.
             let registered = |state: &State| state.members().any(|it| it.identifiers == [NODE]);
@@ -132,7 +134,8 @@ fn with_objects(
             wait(&cluster, "what the client did", until).await;
             stop.cancel();
             serving.await.unwrap().unwrap();
-        });
+            recorder.unknown_machines()
+        })
     });
     is_ready.recv().unwrap();
     run(&format!("ip link set {CLIENT_INTERFACE} up"));
@@ -142,7 +145,7 @@ fn with_objects(
         run(&format!("ip link set {CLIENT_INTERFACE} up"));
     });
     end.send(()).unwrap();
-    server.join().unwrap();
+    server.join().unwrap()
 }
 
 async fn solo() -> Cluster {
@@ -339,4 +342,41 @@ fn the_architecture_of_a_machine_is_stored_even_without_a_lease() {
         },
         |state| state.arch_of(state.machine("m1")) == Some(Arch::Arm64),
     );
+}
+
+#[test]
+#[ignore = "needs root"]
+fn only_boot_firmware_counts_as_an_unknown_machine() {
+    for mode in ["full", "proxy"] {
+        let mut lab = subnet();
+        lab.mode = serde_json::from_value(mode.into()).unwrap();
+        lab.pools.retain(|_| mode == "full");
+        let seen = with_objects(
+            vec![Object::Subnet(Box::new(lab))],
+            |_| {
+                let socket = client_socket(Ipv4Addr::UNSPECIFIED, 68);
+                ask(
+                    &socket,
+                    &Packet::discover(MAC).broadcast_flag().pxe(0),
+                    Ipv4Addr::BROADCAST,
+                );
+                if mode == "full" {
+                    ask(
+                        &socket,
+                        &Packet::discover(OTHER).broadcast_flag(),
+                        Ipv4Addr::BROADCAST,
+                    );
+                }
+            },
+            |_| true,
+        );
+        let seen = seen.iter().map(|Sighting { request, .. }| {
+            (request.mac.0, request.stage, request.address.is_some())
+        });
+        assert_eq!(
+            Vec::from_iter(seen),
+            [(MAC, BootStage::Dhcp, mode == "full")],
+            "{mode}"
+        );
+    }
 }

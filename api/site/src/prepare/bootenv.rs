@@ -1,8 +1,12 @@
-//! Merges the bootenv of a machine from a file with the one that an install or a job has set.
+//! Merges the bootenv of a machine from a file with the one that an install or a job has set, and warns of installers
+//! that no install uses.
+
+use std::collections::BTreeMap;
 
 use muster_storage::State;
+use muster_storage::access::{Rights, Target, Verb};
 use muster_storage::model::{
-    Applied, AppliedBootenv, Install, InstallPhase, LOCAL, Machine, ObjectKind, Run,
+    Applied, AppliedBootenv, Install, InstallPhase, LOCAL, Machine, Object, ObjectKind, Run,
 };
 use muster_types::{Code, Problem};
 
@@ -114,4 +118,48 @@ fn no_order(machine: &Machine, install: &Install) -> Warning {
         key: name.clone(),
         text,
     }
+}
+
+/// One warning for each installing bootenv that machines among `written` have without an install.
+pub fn without_install(rights: &Rights, state: &State, written: &[&Object]) -> Vec<Warning> {
+    let mut by_bootenv = BTreeMap::<&str, (&str, usize)>::new();
+    for object in written {
+        if let Object::Machine(machine) = object
+            && lacks_install(state, machine)
+            && rights.may(Verb::Read, &Target::machine(machine))
+            && rights.may(
+                Verb::Read,
+                &Target::named(ObjectKind::Bootenv, &*machine.bootenv),
+            )
+        {
+            by_bootenv
+                .entry(&machine.bootenv)
+                .and_modify(|(_, others)| *others += 1)
+                .or_insert((&machine.name, 0));
+        }
+    }
+    let warnings = by_bootenv.into_iter().map(|(bootenv, (first, others))| {
+        let mut text = format!(
+            "bootenv `{bootenv}` alone starts no install, so the machine boots from its disk; run \
+             `muster machines install {first} --bootenv {bootenv}`"
+        );
+        if others > 0 {
+            text += &format!(". The same goes for {others} more; choose many with -l or --where");
+        }
+        Warning {
+            kind: ObjectKind::Machine,
+            key: first.to_owned(),
+            text,
+        }
+    });
+    warnings.collect()
+}
+
+fn lacks_install(state: &State, machine: &Machine) -> bool {
+    // A machine that was sent need not have its UUID.
+    let install = || state.active_install(state.machine(&machine.name)?.uuid);
+    state
+        .bootenv(&machine.bootenv)
+        .is_some_and(|bootenv| bootenv.installs)
+        && install().is_none_or(|install| install.bootenv != machine.bootenv)
 }

@@ -13,7 +13,7 @@ use muster_types::fields;
 
 use super::param_typos::ParamTypos;
 use super::size::too_large;
-use super::{changed_rules, dhcp, install_params, ratcheting, records, steps};
+use super::{bootenv, changed_rules, dhcp, install_params, ratcheting, records, steps};
 use crate::visible;
 
 /// How many warnings one answer includes.
@@ -92,13 +92,25 @@ const SITE_RULES: &[Rule] = &[
 /// Similar names for names that do not exist. Cached, because many objects may use the same wrong name.
 type Meant = BTreeMap<(ObjectKind, String), Option<String>>;
 
-/// Warnings about these objects of `state`: those that were just written, or all.
+/// Warnings about these stored objects.
 pub fn warnings<'a>(state: &State, objects: impl IntoIterator<Item = &'a Object>) -> Vec<Warning> {
-    warnings_for(&Rights::of_root(), state, objects)
+    of_each(&Rights::of_root(), state, objects)
+}
+
+/// The warnings for a user who writes these objects.
+pub fn warnings_for<'a>(
+    rights: &Rights,
+    state: &State,
+    objects: impl IntoIterator<Item = &'a Object>,
+) -> Vec<Warning> {
+    let objects = Vec::from_iter(objects);
+    let mut warnings = of_each(rights, state, objects.iter().copied());
+    warnings.extend(bootenv::without_install(rights, state, &objects));
+    warnings
 }
 
 /// Those [`warnings`] that tell a user nothing hidden.
-pub fn warnings_for<'a>(
+fn of_each<'a>(
     rights: &Rights,
     state: &State,
     objects: impl IntoIterator<Item = &'a Object>,

@@ -5,6 +5,7 @@ use std::net::{Ipv4Addr, Ipv6Addr};
 
 use ipnet::IpNet;
 use muster_storage::model::{Mac, Selector};
+use muster_storage::state::MachineStatus;
 use muster_types::Problem;
 use muster_types::nearest::advice;
 use muster_types::resource::Resource;
@@ -352,7 +353,7 @@ fn checked(field: &Field, text: String) -> Parsed<String> {
         },
         Holds::Words(words) => (
             words.contains(&lower).then_some(lower),
-            &*advice(&text, words),
+            &*advice_on_word(field, &text, words),
         ),
         Holds::Number => (number(&text).map(|it| it.to_string()), "write a number"),
         Holds::Mac => (
@@ -379,4 +380,15 @@ fn checked(field: &Field, text: String) -> Parsed<String> {
         ),
     };
     value.ok_or_else(|| format!("`{}` is never `{text}`; {advice}", field.path))
+}
+
+/// People take the phase of an install for the status of its machine.
+fn advice_on_word(field: &Field, text: &str, words: &[String]) -> String {
+    let mut statuses = MachineStatus::ALL.into_iter().map(|status| status.word());
+    match statuses.find(|status| status.eq_ignore_ascii_case(text)) {
+        Some(status) if matches!(field.path.as_str(), "phase" | "install.phase") => {
+            format!("did you mean `status={status}`?")
+        }
+        _ => advice(text, words),
+    }
 }

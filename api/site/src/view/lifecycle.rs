@@ -1,13 +1,16 @@
 //! The JSON form of the lifecycle of a machine, and its line in the plan of a destructive request.
 
 use muster_input::secrets::hidden_text;
-use muster_storage::State;
 use muster_storage::model::{DiskContents, Lifecycle, Machine, ServiceNote};
+use muster_storage::{State, Timestamp};
 use muster_types::fields::{DISK, MAINTENANCE, RETIRED, STATUS, STATUS_REASON};
 use muster_types::lifecycle::{self as api, PlannedEffect, PlannedMachine};
 use muster_types::values::to_json;
 use serde_json::{Value, json};
 use uuid::Uuid;
+
+/// How much of a report stands in a line of a timeline or in a finding.
+const REASON_CHARS_MAX: usize = 300;
 
 /// What people have set, as events have it.
 pub fn lifecycle(state: &State, lifecycle: &Lifecycle) -> Value {
@@ -36,6 +39,16 @@ pub fn lifecycle_field(state: &State, machine: &Machine, name: &str) -> Option<V
         }
         _ => return None,
     })
+}
+
+/// The first line of the report with which an installer failed at this time. Only the last report of a machine is kept.
+pub fn reported_reason(state: &State, machine: Uuid, at: Timestamp) -> Option<String> {
+    let report = state.report(machine).filter(|report| report.at == at)?;
+    let line = report.body.trim_start().lines().next()?.trim_end();
+    let printable = line.chars().filter(|sign| !sign.is_control());
+    Some(hidden_text(&String::from_iter(
+        printable.take(REASON_CHARS_MAX),
+    )))
 }
 
 fn note(note: &ServiceNote) -> api::ServiceNote {

@@ -56,7 +56,7 @@ pub async fn plan(
     } else {
         plan.warnings = dhcp_notes::before_install(cluster, rights, machine, bootenv);
     }
-    plan.report = trial::before_install(app, rights, machine, bootenv, force).await?;
+    plan.report = trial::before_install(app, rights, stored, bootenv, force).await?;
     plan.overwritten = Some(cluster.read(|state| view::overwritten(state, machine)));
     Ok(plan.into())
 }

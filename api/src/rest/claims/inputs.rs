@@ -193,7 +193,7 @@ pub async fn try_install(
         let report = trial::before_install_with(
             app,
             rights,
-            machine,
+            trial::TriedMachine::Stored(machine),
             bootenv,
             values,
             ClaimParams::Ignored,

@@ -234,7 +234,7 @@ pub async fn try_bootenvs(
             let tried = trial::try_bootenv(
                 app,
                 caller.rights(),
-                run.machine,
+                trial::TriedMachine::Stored(run.machine),
                 bootenv,
                 &params,
                 claim_params,

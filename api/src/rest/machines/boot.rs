@@ -2,6 +2,7 @@
 
 mod dhcp;
 mod explain;
+mod location;
 mod summary;
 
 use std::net::IpAddr;

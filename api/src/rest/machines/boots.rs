@@ -72,7 +72,7 @@ fn boot(rights: &Rights, state: &Remembered, machine: &Machine, since: Timestamp
         uuid: machine.uuid.to_string(),
         steps: facts
             .into_iter()
-            .map(|fact| visible::step(rights, state, fact))
+            .map(|fact| visible::step(rights, state, machine.uuid, fact))
             .collect(),
     })
 }

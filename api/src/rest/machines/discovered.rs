@@ -34,7 +34,7 @@ pub fn bind(handlers: &mut Handlers) {
 }
 
 /// A discovered machine could be any machine, so it takes the right to read all.
-fn require_reader(rights: &Rights) -> Result<(), Problem> {
+pub(super) fn require_reader(rights: &Rights) -> Result<(), Problem> {
     Ok(rights.require(Verb::Read, &Target::all(Scope::MACHINES))?)
 }
 

@@ -3,10 +3,11 @@
 use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
-use muster_site::{dhcp_notes, prepare, view, visible};
+use muster_site::prepare::{self, Warning};
+use muster_site::{dhcp_notes, view, visible};
 use muster_storage::access::{Rights, Target, Verb};
-use muster_storage::command::PowerCommand;
-use muster_storage::model::{ObjectKind, Step};
+use muster_storage::command::{PowerCommand, PutMode};
+use muster_storage::model::{self, Machine, Object, ObjectKind, Step};
 use muster_storage::{Command, Effect};
 use muster_types::machines::{
     self as api, BootStep, CurrentLock, Install, InstallOrder, LabelChanges, LastReport, NewLock,
@@ -15,6 +16,7 @@ use muster_types::values::Page;
 use muster_types::{Code, Problem, fields};
 use uuid::Uuid;
 
+use super::new_machine;
 use crate::access::Access;
 use crate::rest::handlers::Encoded;
 use crate::rest::handlers::Handlers;
@@ -23,7 +25,7 @@ use crate::rest::request::extract::Forced;
 use crate::rest::request::extract::{Key, location};
 use crate::rest::write::conditions::Conditions;
 use crate::rest::write::trial::{self};
-use crate::rest::write::{AuthenticatedCaller, permit};
+use crate::rest::write::{AuthenticatedCaller, Caller, permit};
 use crate::rest::{DONE, lookup};
 use crate::{App, Shared};
 
@@ -64,68 +66,125 @@ async fn order(
     AuthenticatedCaller(caller): AuthenticatedCaller,
     Key(key): Key,
     Forced(force): Forced,
-    conditions: Conditions,
+    mut conditions: Conditions,
     body: Document<InstallOrder>,
 ) -> Result<Encoded<Install>, Problem> {
-    let InstallOrder {
-        bootenv,
-        attempts,
-        power,
-        virtual_media,
-    } = body.read()?;
-    let (machine, object) = object(caller.rights(), &app, &key)?;
-    let command = Command::OrderInstall {
-        machine,
-        bootenv: bootenv.clone(),
-        attempts,
+    let (mut order, rights) = (body.read()?, caller.rights());
+    let is_new = new_machine::is_needed(&app, rights, &key, &order.macs)? && !conditions.exists;
+    let machine = match is_new {
+        true => new_machine::prepare(&app, rights, &key, &order.macs).await?,
+        false => app
+            .cluster
+            .read(|state| lookup::machine(rights, state, &key).cloned())?,
     };
-    let virtual_media = virtual_media
-        || power
-            && app
-                .cluster
-                .read(|state| state.boots_by_virtual_media(machine));
-    let netboot = PowerCommand::netboot(machine, virtual_media, None);
-    super::redfish::check(&app, caller.rights(), &netboot)?;
-    let command = match power || virtual_media {
-        true => Command::Many(vec![command, netboot.into()]),
-        false => command,
-    };
-    permit::command(&app, caller.rights(), &command)?;
-    if virtual_media {
-        super::boot_iso::check(&app, machine).await?;
-    }
-    let report = trial::before_install(&app, caller.rights(), machine, &bootenv, force).await?;
+    // The creation itself fails if the machine exists.
+    conditions.absent &= !is_new;
+    order.virtual_media |= order.power
+        && app
+            .cluster
+            .read(|state| state.boots_by_virtual_media(machine.uuid));
+    let created = is_new.then(|| Object::Machine(machine.clone()));
+    let command = checked_command(&app, rights, machine.uuid, created.clone(), &order).await?;
+    let report = trial::before_install(&app, rights, &machine, &order.bootenv, force).await?;
     caller.tried(report.as_ref());
-    let mut of_dhcp = Vec::new();
-    if !virtual_media {
-        of_dhcp = prepare::told(&dhcp_notes::before_install(
-            &app.cluster,
-            caller.rights(),
-            machine,
-            &bootenv,
-        ));
-    }
-    if let Some(dry_run) = &caller.dry_run {
-        dry_run.warn(of_dhcp.clone());
-    }
-    let location = location(&["machines", &object.1, "install"]);
-    let outcome = conditions.write(&app, caller, object, command).await?;
-    let effect = match outcome.result {
-        Ok(Effect::Many(effects)) => effects.into_iter().next(),
-        other => other.ok(),
+    let mut warnings = match is_new {
+        true => caller.hurts(&app, created.as_slice(), &[]).await,
+        false => Vec::new(),
     };
-    match effect {
-        Some(Effect::Install(install)) => {
-            let mut body = app.cluster.read(|state| view::install(state, &install));
-            body.warnings = report.map(|it| it.warnings()).unwrap_or_default();
-            body.warnings.extend(of_dhcp);
-            Ok(Encoded::created(location, body))
-        }
-        _ => Err(Problem::new(
+
+    let object = (ObjectKind::Machine, machine.name.clone());
+    let outcome = conditions
+        .write(&app, caller.clone(), object, command)
+        .await?;
+    let install = outcome.result.ok().and_then(install_in).ok_or_else(|| {
+        Problem::new(
             Code::Internal,
             "the cluster confirmed something other than an install",
-        )),
+        )
+    })?;
+    warnings.extend(
+        app.cluster
+            .read(|state| prepare::warnings_for(rights, state, &created)),
+    );
+    if !order.virtual_media {
+        warnings.extend(dhcp_warnings(
+            &app,
+            &caller,
+            &machine,
+            &order.bootenv,
+            is_new,
+        ));
     }
+    let mut body = app.cluster.read(|state| view::install(state, &install));
+    body.warnings = report.map(|report| report.warnings()).unwrap_or_default();
+    body.warnings.extend(prepare::told(&warnings));
+    Ok(Encoded::created(
+        location(&["machines", &machine.name, "install"]),
+        body,
+    ))
+}
+
+/// The one write of an install, with the machine if that is `created`, and with its network boot if the order has one.
+async fn checked_command(
+    app: &App,
+    rights: &Rights,
+    machine: Uuid,
+    created: Option<Object>,
+    order: &InstallOrder,
+) -> Result<Command, Problem> {
+    let create = created.map(|object| Command::Put {
+        object,
+        mode: PutMode::Create,
+    });
+    let install = Command::OrderInstall {
+        machine,
+        bootenv: order.bootenv.clone(),
+        attempts: order.attempts,
+    };
+    let netboot = PowerCommand::netboot(machine, order.virtual_media, None);
+    super::redfish::check(app, rights, &netboot)?;
+    let netboot = (order.power || order.virtual_media).then(|| Command::from(netboot));
+    let command = match (create, netboot) {
+        (None, None) => install,
+        (create, netboot) => {
+            Command::Many(create.into_iter().chain([install]).chain(netboot).collect())
+        }
+    };
+    permit::command(app, rights, &command)?;
+    if order.virtual_media {
+        super::boot_iso::check(app, machine).await?;
+    }
+    Ok(command)
+}
+
+fn install_in(effect: Effect) -> Option<Box<model::Install>> {
+    match effect {
+        Effect::Install(install) => Some(install),
+        Effect::Many(effects) => effects.into_iter().find_map(install_in),
+        _ => None,
+    }
+}
+
+/// Why DHCP would not send the machine to its installer. Also keeps that for the answer of a dry run.
+fn dhcp_warnings(
+    app: &App,
+    caller: &Caller,
+    machine: &Machine,
+    bootenv: &str,
+    is_new: bool,
+) -> Vec<Warning> {
+    let find = |state: &muster_storage::State| {
+        dhcp_notes::of_install(state, caller.rights(), machine, bootenv)
+    };
+    // The copy of a dry run has the new machine, but not the leases of a known one.
+    let warnings = match is_new {
+        true => caller.read_written(app, find),
+        false => app.cluster.read(find),
+    };
+    if let Some(dry_run) = &caller.dry_run {
+        dry_run.warn(prepare::told(&warnings));
+    }
+    warnings
 }
 
 async fn show(
@@ -249,7 +308,7 @@ async fn timeline(
         facts.sort_by_key(|fact| fact.at);
         let mut items: Vec<_> = facts
             .iter()
-            .map(|fact| visible::step(&access.rights, state, fact))
+            .map(|fact| visible::step(&access.rights, state, uuid, fact))
             .collect();
         if let Some((fact, shown)) = facts.last().zip(items.last_mut())
             && let Some(why) = why_nothing_follows(state, uuid, &fact.step)

@@ -3,7 +3,7 @@
 use muster_input::params::ssh_keys;
 use muster_input::yaml::yaml;
 use muster_storage::State;
-use muster_storage::model::{Kind as _, Subnet};
+use muster_storage::model::{Kind as _, LOCAL, Settings, Subnet};
 use muster_types::Problem;
 use muster_types::setup::{DhcpMode, SiteAnswers};
 use serde_json::{Value, json};
@@ -31,9 +31,13 @@ name: global
 ";
 
 const PROTECTION: &str = "\
-kind: settings
 # Refuse to erase a machine that a claim, a job or a Kubernetes cluster uses.
 protect_in_use: true
+";
+
+const UNKNOWN_MACHINES: &str = "\
+# What unknown machines do at a network boot: `local` boots their disk, and `hold` waits until you add them.
+# In a subnet with `discovery: true`, they boot the discovery system instead.
 ";
 
 /// Refuses answers whose subnet could not be applied, or would replace another one.
@@ -73,10 +77,26 @@ pub fn text(answers: &SiteAnswers) -> Result<String, Problem> {
         documents
             .push(GLOBAL_PROFILE.to_owned() + &yaml(&json!({"params": {ssh_keys::PARAM: keys}})));
     }
-    if answers.protect_in_use {
-        documents.push(PROTECTION.to_owned());
-    }
+    documents.extend(settings(answers)?);
     Ok(format!("{INTRODUCTION}\n{}", documents.join("---\n")))
+}
+
+/// None if the answers change no setting.
+fn settings(answers: &SiteAnswers) -> Result<Option<String>, Problem> {
+    let mut fields = String::new();
+    if answers.protect_in_use {
+        fields += PROTECTION;
+    }
+    if let Some(bootenv) = &answers.unknown_bootenv {
+        if bootenv != LOCAL && *bootenv != Settings::hold() {
+            return Err(Problem::invalid(
+                "unknown_bootenv",
+                "write `local` or `hold`",
+            ));
+        }
+        fields += &format!("{UNKNOWN_MACHINES}unknown_bootenv: {bootenv}\n");
+    }
+    Ok((!fields.is_empty()).then(|| format!("kind: settings\n{fields}")))
 }
 
 fn subnet(answers: &SiteAnswers) -> String {

@@ -70,6 +70,8 @@ pub async fn report(
     let changes = || progress.changes.values().flatten();
     let warnings = progress.copy.iter().flat_map(|copy| {
         let written = changes().filter_map(|change| stored(copy.state(), &change.subject));
+        let mut written = Vec::from_iter(written);
+        written.dedup();
         prepare::warnings_for(&access.rights, copy.state(), written)
     });
     let of_objects = prepare::told(&warnings.collect::<Vec<_>>());
@@ -86,7 +88,7 @@ pub async fn report(
     let answer = writes::DryRun {
         plan: app.cluster.read(|state| {
             installed
-                .map(|machine| view::overwritten(state, machine))
+                .map(|machine| view::overwritten(progress.state_with(state, machine), machine))
                 .collect()
         }),
         items,
@@ -188,6 +190,14 @@ impl DryRun {
 }
 
 impl Progress {
+    /// The real state, or the copy if the request creates this machine.
+    fn state_with<'a>(&'a self, real: &'a State, machine: uuid::Uuid) -> &'a State {
+        match (real.machine_with_uuid(machine), &self.copy) {
+            (None, Some(copy)) => copy.state(),
+            _ => real,
+        }
+    }
+
     fn differences<'a>(
         &self,
         app: &App,
@@ -202,8 +212,14 @@ impl Progress {
         };
         // One write can change the power of a machine several times.
         let mut listed = BTreeSet::new();
+        let mut created = BTreeSet::new();
         let changes = changes.filter(|change| match &change.subject {
             Subject::Power(power) => listed.insert(power.machine),
+            // An install changes the bootenv of the machine that it has just created.
+            Subject::Object(Object::Machine(machine)) => match change.action {
+                Action::Created => created.insert(machine.uuid),
+                Action::Updated | Action::Deleted => !created.contains(&machine.uuid),
+            },
             _ => true,
         });
         changes.filter_map(of).collect()
@@ -276,7 +292,13 @@ fn difference(
         | Subject::Lock(_)
         | Subject::Power(_)
         | Subject::Pooled(_)
-        | Subject::Lifecycle(_) => real.machine(&subject.key())?.name.clone(),
+        | Subject::Lifecycle(_) => {
+            let uuid = subject.key();
+            real.machine(&uuid)
+                .or_else(|| copy.machine(&uuid))?
+                .name
+                .clone()
+        }
         _ => subject.key(),
     };
     Some(Difference {

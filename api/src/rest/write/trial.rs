@@ -9,9 +9,9 @@ use muster_render::kernel::Loaders;
 use muster_render::template::trial::{Case, Failure, Overlay, Tried, run};
 use muster_render::template::{self, NodeView};
 use muster_site::{prepare, visible};
-use muster_storage::State;
 use muster_storage::access::{Rights, Target};
 use muster_storage::model::{DiskChoice, Machine, Medium, Object, ObjectKind};
+use muster_storage::{Rejection, State};
 use muster_types::query::Force;
 use muster_types::values::to_json;
 use muster_types::writes::{RenderFailure, Trial};
@@ -19,6 +19,7 @@ use muster_types::{Code, Problem};
 use serde_json::{Value, json};
 use uuid::Uuid;
 
+use super::rejected;
 use crate::App;
 
 /// How many failures an answer lists.
@@ -162,27 +163,51 @@ fn is_kept(state: &State, kind: ObjectKind, key: &str) -> bool {
 pub async fn before_install(
     app: &App,
     rights: &Rights,
-    machine: Uuid,
+    machine: &Machine,
     bootenv: &str,
     force: Force,
 ) -> Result<Option<Report>, Problem> {
-    before_install_with(
+    let (given, params) = (TriedMachine::Given(machine), BTreeMap::new());
+    let tried = before_install_with(
         app,
         rights,
-        machine,
+        given,
         bootenv,
-        &BTreeMap::new(),
+        &params,
         ClaimParams::Used,
         force,
     )
-    .await
+    .await;
+    // Nobody should repair a bootenv only to learn that the machine must not be installed.
+    tried.map_err(|problem| {
+        app.cluster
+            .read(|state| lock_problem(rights, state, machine))
+            .unwrap_or(problem)
+    })
+}
+
+fn lock_problem(rights: &Rights, state: &State, machine: &Machine) -> Option<Problem> {
+    let rejection = Rejection::Locked {
+        machine: machine.name.clone(),
+        reason: state.lock(machine.uuid)?.reason.clone(),
+    };
+    Some(rejected::problem(rights, state, rejection))
+}
+
+/// The machine for which a bootenv is tried.
+#[derive(Clone, Copy, Debug)]
+pub enum TriedMachine<'a> {
+    /// The one with this UUID.
+    Stored(Uuid),
+    /// This one, which need not exist yet.
+    Given(&'a Machine),
 }
 
 /// As [`before_install`], for a machine that is about to get these params.
 pub async fn before_install_with(
     app: &App,
     rights: &Rights,
-    machine: Uuid,
+    machine: TriedMachine<'_>,
     bootenv: &str,
     params: &BTreeMap<String, Value>,
     claim_params: ClaimParams,
@@ -230,17 +255,18 @@ pub enum ClaimParams {
 pub async fn try_bootenv(
     app: &App,
     rights: &Rights,
-    machine: Uuid,
+    machine: TriedMachine<'_>,
     bootenv: &str,
     params: &BTreeMap<String, Value>,
     claim_params: ClaimParams,
 ) -> Result<Option<(String, Vec<String>, Tried)>, Problem> {
     let cases = Cases::new(app);
     let prepared = app.cluster.read(|state| {
-        let mut machine = Machine {
-            bootenv: bootenv.to_owned(),
-            ..state.machine_with_uuid(machine)?.clone()
+        let mut machine = match machine {
+            TriedMachine::Stored(uuid) => state.machine_with_uuid(uuid)?.clone(),
+            TriedMachine::Given(machine) => machine.clone(),
         };
+        bootenv.clone_into(&mut machine.bootenv);
         machine.params.extend(params.clone());
         let bootenv = state.bootenv(bootenv)?;
         let mut missing = state.lacking(bootenv, Some(&machine));

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use muster_input::params::ssh_keys;
-use muster_model::Pool;
+use muster_model::{LOCAL, Pool, Settings};
 use muster_types::setup::{DhcpMode, NodeNetwork, SiteAnswers};
 
 use crate::{Error, confirm, file_text};
@@ -46,6 +46,9 @@ pub struct AnswerFlags {
     /// Whether to refuse to erase machines that are in use [default: yes on a new site].
     #[arg(long, value_name = "yes|no", value_parser = yes_or_no)]
     protect_in_use: Option<bool>,
+    /// Whether unknown machines boot their disk or wait [default: on a new site, `local` in proxy mode, else `hold`].
+    #[arg(long, value_name = "local|hold", value_parser = local_or_hold)]
+    unknown: Option<String>,
 }
 
 impl AnswerFlags {
@@ -74,7 +77,27 @@ impl AnswerFlags {
                     && prompt.yes_or_no("Refuse to erase machines that are in use?", true)?
             }
         };
+        answers.unknown_bootenv = self.choose_unknown(prompt, network, answers.mode)?;
         Ok(answers)
+    }
+
+    fn choose_unknown(
+        &self,
+        prompt: Prompt,
+        network: &NodeNetwork,
+        mode: DhcpMode,
+    ) -> Result<Option<String>, Error> {
+        if self.unknown.is_some() || !network.asks_about_unknown {
+            return Ok(self.unknown.clone());
+        }
+        let suggested = match mode {
+            // Other people's computers are in such a network, and some try PXE first.
+            DhcpMode::Proxy => LOCAL.to_owned(),
+            DhcpMode::Full => Settings::hold(),
+        };
+        let question =
+            "Should unknown machines boot their disk (local), or wait until you add them (hold)?";
+        prompt.ask(question, &suggested, local_or_hold).map(Some)
     }
 
     fn choose_mode(&self, prompt: Prompt, network: &NodeNetwork) -> Result<DhcpMode, Error> {
@@ -212,6 +235,12 @@ fn yes_or_no(text: &str) -> Result<bool, &'static str> {
         "n" | "no" | "false" => Ok(false),
         _ => Err("answer `yes` or `no`"),
     }
+}
+
+fn local_or_hold(text: &str) -> Result<String, &'static str> {
+    Some(text.to_lowercase())
+        .filter(|word| word == LOCAL || *word == Settings::hold())
+        .ok_or("write `local` or `hold`")
 }
 
 fn mode(text: &str) -> Result<DhcpMode, &'static str> {

@@ -7,8 +7,9 @@ use muster_render::kernel::{Line, loaded};
 use muster_render::machine_token;
 use muster_render::template::trial::{self, Case, Overlay};
 use muster_render::template::{self, Job, NodeView, RenderContext};
+use muster_site::unknown_machines::{self, BootRequest, BootStage};
 use muster_storage::model::{Attempt, Install, LOCAL, Mac, Machine, Settings, Step};
-use muster_storage::state::{BootClient, BootTarget, DISCOVERY};
+use muster_storage::state::{BootTarget, DISCOVERY};
 use muster_storage::{State, Timestamp};
 use uuid::Uuid;
 
@@ -41,6 +42,9 @@ impl Tree {
         let (_, known) = self.cluster.read(identify);
         let confirmed = self.confirm(if known { CONFIRM } else { CATCH_UP }).await;
         let (mac, known) = self.cluster.read(identify);
+        if let Some(mac) = mac.filter(|_| !known) {
+            self.record_unknown(mac, client.address.to_canonical());
+        }
         let build = Build::of(language, directory);
         let news = |state: &State| {
             let machine = state.machine_with_mac(mac?)?;
@@ -168,6 +172,15 @@ impl Tree {
             lines: vec!["the install request of this machine keeps changing".to_owned()],
             wait_secs: script::RETRY_SECS,
         }
+    }
+
+    fn record_unknown(&self, mac: Mac, address: IpAddr) {
+        self.recorder.note_unknown(BootRequest {
+            mac,
+            address: Some(address),
+            network: address,
+            stage: BootStage::Script,
+        });
     }
 
     fn record(&self, machine: Uuid, step: Step, client: Requester) {
@@ -300,7 +313,7 @@ fn plan(
     keyring: Option<&Keyring>,
     heading: &mut Heading,
 ) -> Result<Work, Unopened> {
-    let plan = state.boot_plan_in(&BootClient { mac }, state.boot_subnet(heading.address));
+    let plan = unknown_machines::boot_plan(state, mac, state.boot_subnet(heading.address));
     heading.machine = plan.machine.map(|machine| machine.name.clone());
     heading.provenance = Provenance::of_script(state, &plan);
     heading.rule = plan.rule;

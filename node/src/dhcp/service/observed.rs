@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use dhcproto::v4::MessageType;
+use muster_site::unknown_machines::{BootRequest, BootStage};
 use muster_storage::Command;
 use muster_storage::event::Subject;
 use muster_storage::model::{Arch, ExternalLease, Mac, Step};
@@ -36,6 +37,32 @@ impl Service {
                 began: received,
             };
             self.options.recorder.note(machine, step, visit);
+        } else {
+            let address = Some(reply.yiaddr).filter(|address| !address.is_unspecified());
+            self.note_unknown_boot(request, address, BootStage::Dhcp);
+        }
+    }
+
+    /// Remembers a request of boot firmware for the list of unknown machines.
+    pub(super) fn note_unknown_boot(
+        &self,
+        request: &Request,
+        address: Option<Ipv4Addr>,
+        stage: BootStage,
+    ) {
+        let client = &request.client;
+        let of_link =
+            |state: &State| Some(state.subnets_of_link(&client.link).next()?.cidr.network());
+        if client.boots
+            && let Some(mac) = client.mac
+            && let Some(network) = address.or_else(|| self.cluster.read(of_link))
+        {
+            self.options.recorder.note_unknown(BootRequest {
+                mac,
+                address: address.map(Into::into),
+                network: network.into(),
+                stage,
+            });
         }
     }
 

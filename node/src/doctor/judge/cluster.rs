@@ -292,6 +292,7 @@ fn alerts(cluster: &ClusterFacts) -> Vec<Finding> {
         };
         let told = format!("{} at {}: {}", alert.kind, alert.at, alert.about);
         let (kind, key) = alert.object.clone().unzip();
+        let next = next.replace("NAME", key.as_deref().unwrap_or("NAME"));
         let finding = Finding {
             kind,
             key,

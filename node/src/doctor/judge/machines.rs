@@ -1,7 +1,8 @@
 //! What keeps machines from being switched or discovered, and jobs from going on.
 
 use muster_render::agent;
-use muster_storage::model::{Arch, BmcCause};
+use muster_site::unknown_machines::install_command;
+use muster_storage::model::{Arch, BmcCause, Mac};
 use muster_storage::state::{DISCOVERED_MAX, PendingAction};
 
 use super::super::machines::{ExpiringClaim, Machines};
@@ -60,7 +61,7 @@ pub fn findings(facts: &Machines) -> Vec<Finding> {
             "power",
             format!("the firmware update of machine `{name}` was not seen to end"),
             "it takes no power action and no install",
-            "when its BMC shows no running update, run `muster machines power cancel MACHINE --flash-ended`",
+            &format!("when its BMC shows no running update, run `muster machines power cancel {name} --flash-ended`"),
         )
         .about("machine", name.as_str())
     });
@@ -124,6 +125,7 @@ pub fn findings(facts: &Machines) -> Vec<Finding> {
         .chain(without_medium)
         .chain(idle)
         .chain(full)
+        .chain(of_held_unknown(&facts.held_unknown))
         .chain(jobs)
         .chain(facts.without_agent.iter().map(of_missing_agent))
         .chain(budgets)
@@ -133,6 +135,22 @@ pub fn findings(facts: &Machines) -> Vec<Finding> {
         .chain(facts.pending_after_restore.iter().map(of_pending))
         .chain(of_protection(facts.unprotected))
         .collect()
+}
+
+/// Only a note: any host can cause it, and many sites hold new machines on purpose.
+fn of_held_unknown(macs: &[Mac]) -> Option<Finding> {
+    let first = macs.first()?;
+    let finding = match macs.len() {
+        1 => format!("the unknown machine {first} waits in its boot loader"),
+        count => format!("{count} unknown machines, such as {first}, wait in their boot loaders"),
+    };
+    let meaning = "it may be a new server, a machine with a mistyped MAC, or somebody's PC that tries PXE first";
+    let next = format!(
+        "see `muster machines unknown`, then run `{}`; to let such machines boot their disks, run \
+         `muster settings patch cluster -p 'unknown_bootenv: local'`",
+        install_command(*first)
+    );
+    Some(found(Severity::Note, "discovery", finding, meaning, next))
 }
 
 fn of_missing_agent((arch, machines): (&Arch, &Vec<String>)) -> Finding {

@@ -8,17 +8,18 @@ use muster_render::kernel::{Line, PXELINUX_LACKS_NAMED_INITRDS, loaded};
 use muster_render::template::{self, Job, NodeView, RenderContext};
 use muster_render::{machine_token, virtual_media};
 use muster_site::node::About;
-use muster_site::{view, visible};
+use muster_site::{unknown_machines, view, visible};
 use muster_storage::access::{Rights, Scope, Target, Verb};
 use muster_storage::model::{
     Arch, Bootenv, ClientKey, Mac, Machine, Medium, ObjectKind, Platform, Sha256, iso_path,
 };
-use muster_storage::state::{BootClient, BootSubnet, BootTarget, UsualLoader};
+use muster_storage::state::{BootSubnet, BootTarget, UsualLoader};
 use muster_types::machines::{self as api, BootFile, BootPlan, BootQuery};
 use muster_types::values::{Fields, to_json};
 use muster_types::{Code, Problem, fields};
 use serde_json::{Map, Value, json};
 
+use super::location::Location;
 use super::{dhcp, nodes_of, summary};
 use crate::access::Access;
 use crate::rest::handlers::Encoded;
@@ -57,8 +58,9 @@ pub async fn get(
         .cluster
         .read(|state| lookup::card(rights, state, &key))?;
     let (node, nodes) = nodes_of(&app, |state| state.machine_with_mac(mac));
+    let location = Location::of(&app.cluster, mac).await;
     let (mut answer, arguments) = app.cluster.read(|state| {
-        require(rights, state, &key, mac).map(|()| explain_in(state, mac, &node, &nodes))
+        require(rights, state, &key, mac).map(|()| explain_in(state, mac, location, &node, &nodes))
     })?;
     let heard = app.node.explain(About::Mac(mac), Vec::new()).await.notes;
     app.cluster
@@ -87,6 +89,9 @@ pub async fn get(
     }
     add_virtual_media(&app, mac, &node, &mut answer).await;
     answer.summary = summary::of(&answer);
+    answer
+        .summary
+        .extend(app.cluster.read(|state| location.caveat(state)));
     Ok(Encoded::with((), answer))
 }
 
@@ -183,10 +188,11 @@ impl Arguments {
 fn explain_in(
     state: &muster_storage::State,
     mac: Mac,
+    location: Location,
     node: &NodeView,
     nodes: &[NodeView],
 ) -> (BootPlan, Option<Arguments>) {
-    let mut plan = state.boot_plan(&BootClient { mac });
+    let mut plan = unknown_machines::boot_plan(state, mac, location.subnet(state));
     let known_arch = known_arch(state, mac);
     // The plan of a machine that nobody has accepted does not know its architecture.
     if plan.machine.is_none()
