@@ -34,6 +34,7 @@ from_qcow2() {
     # Such an image would bring other files of this host into the medium.
     ! grep -Eq '^ *(backing|data) file:' <<<"$about" ||
         refuse "$disk refers to another file; if you trust it, first run: qemu-img convert -O raw ${disk@Q} disk.raw"
+    echo "converting $disk"
     source=$work/disk.raw
     qemu-img convert -f qcow2 -O raw "$disk" "$source"
 }
@@ -62,6 +63,7 @@ take_disk() {
 build() {
     local dir=$built/$1
     [ -z "$rebuild" ] || rm -rf "$dir"
+    echo "$1: building"
     "$here/$1.sh" $2 "$dir" "${@:3}" 7>&- | sed -u 's/to make it again, .*/for newer packages, add --rebuild/'
     cp "$dir"/* "$out"
     made=$(date -r "$dir/.stamp" +%F)
@@ -83,6 +85,7 @@ agent_name() {
 add_signed_loaders() {
     local dir=$built/signed
     if [ -n "$rebuild" ] || [ ! -e "$dir/grub.efi" ]; then
+        echo "downloading the signed boot loaders"
         use_target_packages
         unpack "$work/signed" shim-signed "grub-efi-$debian_arch-signed"
         install -D -m 644 "$work/signed/usr/lib/shim/shim$efi_arch.efi.signed" "$dir/shim.efi"

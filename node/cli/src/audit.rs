@@ -121,9 +121,7 @@ async fn list(context: &Context, filter: Filter, limit: Option<u64>) -> Result<(
     entries.reverse();
     match context.printer.for_programs() {
         true => context.printer.list(entries, &[])?,
-        false => context
-            .printer
-            .text(&table::table(&read::<Vec<_>>(&entries.into())?))?,
+        false => table::print(context.printer, &read::<Vec<_>>(&entries.into())?)?,
     }
     left_out.report()
 }

@@ -3,10 +3,10 @@
 
 use muster_client::Error as ClientError;
 use muster_model::{HIDDEN, stored_texts};
-use muster_types::ProblemReason;
 use muster_types::fields::PARTIAL;
 use muster_types::jobs::AttemptResult;
 use muster_types::writes::ObjectProblem;
+use muster_types::{Code, ProblemReason};
 
 use crate::files::problems_in;
 
@@ -64,6 +64,19 @@ pub fn lacks_kind(error: &ClientError) -> bool {
         error,
         ClientError::OlderNode(_) | ClientError::Problem { status: 404, .. }
     )
+}
+
+/// Whether the node is too old to have the endpoint of a request.
+pub fn lacks_request(error: &ClientError) -> bool {
+    let ClientError::Problem { status, detail, .. } = error else {
+        return false;
+    };
+    *status == 404 && detail.starts_with("the path /api/")
+}
+
+/// Whether a node is too old to know this field of a request.
+pub fn lacks_field(error: &ClientError, field: &str) -> bool {
+    matches!(error, ClientError::Problem { code, body, .. } if code == Code::UnknownField.word() && body["field"] == field)
 }
 
 /// Whether the node is too old to search machines by their agents.

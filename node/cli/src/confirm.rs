@@ -24,6 +24,7 @@ pub fn ask(question: &str) -> Result<bool, Error> {
     eprint!("{question} [y/N] ");
     let mut answer = String::new();
     io::stdin().read_line(&mut answer)?;
+    crate::progress::hide();
     Ok(matches!(answer.trim().to_lowercase().as_str(), "y" | "yes"))
 }
 

@@ -96,6 +96,9 @@ pub struct Connection {
         default_value = "table"
     )]
     pub output: Format,
+    /// Print tables without their headers.
+    #[arg(long, global = true)]
+    pub no_headers: bool,
     /// The context that the fields were filled from.
     #[arg(skip)]
     pub(super) chosen: Option<Chosen>,

@@ -10,7 +10,7 @@ use crate::Error;
 
 /// `--timeout` of a command that waits, if it was typed. The global flag with this name hands down its default and its
 /// variable, which are meant for short commands.
-#[derive(Debug)]
+#[derive(Clone, Copy, Debug)]
 pub struct Timeout(pub Option<Duration>);
 
 impl Timeout {

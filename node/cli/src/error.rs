@@ -46,6 +46,24 @@ pub enum Error {
 }
 
 impl Error {
+    /// The result of a command that has done its work for some objects, and not for others.
+    pub(crate) fn unless_all_done(
+        done: usize,
+        not_done: usize,
+        summary: String,
+    ) -> Result<(), Self> {
+        match (done, not_done) {
+            (_, 0) => Ok(()),
+            (0, _) => Err(Self::Failed(summary)),
+            _ => Err(Self::PartlyDone(summary)),
+        }
+    }
+
+    /// Whether no node answers, or the cluster takes no writes.
+    pub(crate) fn is_outage(&self) -> bool {
+        self.exit_code() == Self::NoQuorum.exit_code()
+    }
+
     /// As in the table of `docs/reference/command-line.md`.
     pub(crate) fn exit_code(&self) -> u8 {
         match self {

@@ -5,6 +5,16 @@ use clap::error::{ContextKind, ContextValue};
 
 /// Adds a tip to an error about an unknown command or flag.
 pub fn with_tip(root: &Command, mut error: clap::Error) -> clap::Error {
+    if let Some(tip) = error
+        .get(ContextKind::InvalidValue)
+        .and_then(|value| for_file(&error, &value.to_string()))
+    {
+        error.insert(
+            ContextKind::Suggested,
+            ContextValue::StyledStrs(vec![tip.into()]),
+        );
+        return error;
+    }
     let typed = error
         .get(ContextKind::InvalidSubcommand)
         .or(error.get(ContextKind::InvalidArg));
@@ -25,16 +35,33 @@ pub fn with_tip(root: &Command, mut error: clap::Error) -> clap::Error {
     error
 }
 
+/// The tip for a file in the place where `muster import` takes the kind of a server.
+fn for_file(error: &clap::Error, file: &str) -> Option<String> {
+    error
+        .get(ContextKind::InvalidArg)
+        .filter(|argument| argument.to_string() == "<SOURCE>")?;
+    let (_, extension) = file.rsplit_once('.')?;
+    let file = crate::terminal::one_line(file);
+    Some(match extension.to_lowercase().as_str() {
+        "csv" | "tsv" | "xlsx" | "xls" | "ods" => {
+            format!("`muster machines import {file}` adds the machines of a spreadsheet")
+        }
+        "yaml" | "yml" => format!("`muster apply -f {file}` applies a site file"),
+        "iso" | "tar" => format!("`muster media import {file}` adds install media"),
+        "leases" => format!("`muster leases import {file}` takes over leases"),
+        _ => format!("name the kind of server first, as in `muster import KIND {file} --out DIR`"),
+    })
+}
+
 fn synonym(typed: &str) -> Option<&'static str> {
     Some(match typed {
-        "version" => "`muster --version` prints the version",
         "--format" | "--json" => "`-o` chooses the format, as in `-o json`",
         "add" | "new" | "register" => {
             "`muster machines add NAME --mac MAC` adds a machine; other objects are made from files, by `create -f FILE` \
              or `muster apply -f FILE`"
         }
         "show" | "describe" | "info" | "inspect" => {
-            "`get` shows an object, as in `muster machines get NAME`"
+            "`muster machines describe NAME` sums up a machine, and `get` shows all fields of any object"
         }
         "ls" => "`list` lists objects, as in `muster machines list`",
         "rm" | "remove" | "destroy" => {

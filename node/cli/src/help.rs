@@ -28,6 +28,18 @@ const FIRST: &[(HelpGroup, &[&str])] = &[
     (HelpGroup::Faults, &["doctor", "support", "node"]),
 ];
 
+/// The commands of `muster machines` under their headings.
+#[rustfmt::skip]
+const OF_MACHINES: &[(&str, &[&str])] = &[
+    ("Look", &["list", "describe", "get", "hardware", "params", "secrets", "labelled", "watch", "wait"]),
+    ("Add and change", &["add", "import", "create", "apply", "edit", "patch", "label", "rename", "enroll"]),
+    ("Install and boot", &["install", "cancel", "boot", "timeline", "report", "boots"]),
+    ("Use the BMC", &["power", "console", "health", "locate", "bios", "firmware", "bmc"]),
+    ("Find new machines", &["unknown", "discovered", "accept", "ignore", "forget", "marks", "forget-marks"]),
+    ("Share in pools", &["pools", "claims", "offer", "withdraw", "claim", "extend", "transfer", "rebuild", "release"]),
+    ("Protect and retire", &["lock", "unlock", "maintenance", "retire", "delete", "deleted", "purge-secrets"]),
+];
+
 /// The commands by task, under their headings.
 pub fn groups() -> Vec<(&'static str, Vec<&'static str>)> {
     let mut groups = Vec::new();
@@ -56,7 +68,7 @@ pub fn command(width: Option<usize>) -> Command {
     );
     let template = format!(
         "{{about-with-newline}}\n{{usage-heading}} {{usage}}\n{}\n{{all-args}}",
-        listing(&root, width)
+        listing(&root, &groups(), width)
     );
     let root = root
         .help_template(template)
@@ -68,11 +80,24 @@ pub fn command(width: Option<usize>) -> Command {
             with_ending(inner, &path, &ending)
                 .hide(true)
                 .args(globals.iter().map(|flag| flag.clone().hide(true)))
-        });
+        })
+        .mut_subcommand("machines", |machines| with_groups(machines, width));
     match width {
         Some(width) => root.term_width(width),
         None => root,
     }
+}
+
+fn with_groups(machines: Command, width: Option<usize>) -> Command {
+    let groups: Vec<_> = OF_MACHINES
+        .iter()
+        .map(|(title, names)| (*title, names.to_vec()))
+        .collect();
+    let listing = listing(&machines, &groups, width);
+    machines.help_template(format!(
+        "{{about-with-newline}}\n{{usage-heading}} {{usage}}\n{}{{after-help}}",
+        listing.trim_end()
+    ))
 }
 
 /// The visible commands below one, in the order of its help.
@@ -92,8 +117,7 @@ fn heading(text: &str) -> String {
 }
 
 /// All commands under their headings. Clap has no headings for commands, so they are put into the list that it writes.
-fn listing(root: &Command, width: Option<usize>) -> String {
-    let groups = groups();
+fn listing(root: &Command, groups: &[(&str, Vec<&'static str>)], width: Option<usize>) -> String {
     let names = groups.iter().flat_map(|(_, names)| names);
     let rows = names.filter_map(|&name| {
         Some(Command::new(name).about(root.find_subcommand(name)?.get_about()?.clone()))
@@ -163,6 +187,21 @@ mod tests {
             let listed: Vec<&str> = listed.filter(|name| !name.is_empty()).collect();
             assert_eq!(listed, names, "{text}");
         }
+    }
+
+    #[test]
+    fn the_help_of_machines_has_each_command_once_and_a_few_examples() {
+        let (root, text) = (Cli::command(), help("muster machines --help"));
+        for command in commands_below(root.find_subcommand("machines").unwrap()) {
+            assert_eq!(
+                text.matches(&format!("\n  {} ", command.get_name()))
+                    .count(),
+                1,
+                "{command}: {text}"
+            );
+        }
+        assert!(text.contains("\nInstall and boot:\n  install "), "{text}");
+        assert_eq!(text.matches("\n  muster machines ").count(), 5, "{text}");
     }
 
     #[test]

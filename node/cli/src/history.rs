@@ -16,9 +16,10 @@ use muster_types::writes::{Difference, Sides};
 use serde_json::Value;
 
 use super::output::{shown, table};
-use super::resource::{Mode, diff};
-use super::{Context, Error, confirm, files};
-use crate::requests::{forced, items, matching, read, tell, tell_of_trial};
+use super::resource::diff;
+use super::{Context, Error, files};
+use crate::consent::{Consent, Review};
+use crate::requests::{forced, items, matching, read, tell_of_trial};
 
 /// An object that exists or was deleted.
 #[derive(Debug, Args)]
@@ -97,11 +98,8 @@ struct RestoreOptions {
     /// Even if templates no longer render for some machines.
     #[arg(long)]
     force: bool,
-    /// Do not ask on a terminal.
-    #[arg(short, long)]
-    yes: bool,
     #[command(flatten)]
-    mode: Mode,
+    consent: Consent,
 }
 
 /// Prints the versions of an object, oldest first.
@@ -180,7 +178,7 @@ pub async fn revert(context: &Context, options: RevertOptions) -> Result<(), Err
         mut if_match,
         common,
     } = options;
-    if common.asks() && if_match.is_none() {
+    if common.consent.asks() && if_match.is_none() {
         // What others write while the question is open must not be undone unseen.
         let newest = common.object.call(&GET_HISTORY).query("limit", "1");
         let page = context.client.ask(newest).await?;
@@ -207,10 +205,6 @@ pub async fn undelete(context: &Context, options: UndeleteOptions) -> Result<(),
 }
 
 impl RestoreOptions {
-    fn asks(&self) -> bool {
-        !self.yes && !self.mode.dry_run && confirm::can_ask()
-    }
-
     fn secret(&self) -> Result<Option<String>, Error> {
         self.secret_file.as_deref().map(files::secret).transpose()
     }
@@ -222,18 +216,22 @@ impl RestoreOptions {
         done: &str,
     ) -> Result<(), Error> {
         let call = forced(call, self.force);
-        if self.asks() {
-            let preview = context.client.ask(call.clone().rehearsed()).await?;
-            let lines: String = preview.items.iter().map(diff::lines).collect();
-            if !lines.is_empty() {
-                eprint!("{lines}");
-                tell(&preview.told);
+        self.consent
+            .review(context, call.clone().rehearsed(), |preview| {
                 tell_of_trial(&preview.told);
-                confirm::require("Continue?")?;
-            }
-        }
+                let lines: String = preview.items.iter().map(diff::lines).collect();
+                if lines.is_empty() {
+                    return Review::default();
+                }
+                Review {
+                    warnings: preview.told.warnings.clone().unwrap_or_default(),
+                    ..Review::of(format!("this will change:\n{}", lines.trim_end()))
+                }
+            })
+            .await?;
         let Named { kind, key } = &self.object;
-        self.mode
+        self.consent
+            .mode
             .write_briefly(context, call, &format!("{kind} {key} {done}"))
             .await
     }

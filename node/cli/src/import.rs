@@ -90,7 +90,9 @@ impl ImportOptions {
                     .to_owned(),
             ));
         };
-        runtime()?.block_on(self.netbox.import(&url.to_string_lossy(), &self.out))
+        runtime()?.block_on(crate::progress::during(
+            self.netbox.import(&url.to_string_lossy(), &self.out),
+        ))
     }
 }
 

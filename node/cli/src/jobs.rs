@@ -19,15 +19,16 @@ use muster_types::jobs::{
 };
 use muster_types::values::to_json;
 
-use crate::output::{shown, with_header};
+use crate::consent::{Consent, Review};
+use crate::output::{friendly, with_header};
 use crate::requests::{pages, pages_up_to, read};
-use crate::resource::Mode;
-use crate::{Context, Error, confirm};
+use crate::{Context, Error};
 
 /// What can be done with jobs.
 #[derive(Debug, Subcommand)]
 pub enum JobVerb {
     /// List jobs, the newest first.
+    #[command(alias = "ls")]
     List {
         /// Only jobs of this machine.
         #[arg(long, value_name = "MACHINE")]
@@ -74,11 +75,8 @@ pub enum JobVerb {
 pub struct WholeJob {
     /// The number of the job.
     job: String,
-    /// Do not ask first.
-    #[arg(short, long)]
-    yes: bool,
     #[command(flatten)]
-    mode: Mode,
+    consent: Consent,
 }
 
 #[derive(Debug, Args)]
@@ -125,24 +123,26 @@ pub async fn run(context: &Context, verb: JobVerb) -> Result<(), Error> {
         JobVerb::Approve(it) => (Steering::Approve, it),
     };
     let SomeMachines {
-        whole: WholeJob { job, yes, mode },
+        whole: WholeJob { job, consent },
         machines,
     } = meant;
     let call = Call::to(&STEER_JOB, &[&job])
         .body(&JobDecision { action, machines })
         .newer();
-    if !yes && !mode.dry_run && confirm::can_ask() {
-        let in_use = context.client.ask(call.clone().dry_run()).await?.warnings;
-        crate::requests::warn(&in_use);
-        if action == Steering::Retry && get(context, &job).await?.counts.contains_key("interrupted")
-        {
-            confirm::require(
-                "A step that was interrupted may have run, wholly or in part. Run it again?",
-            )?;
-        } else if !in_use.is_empty() {
-            confirm::require("Continue?")?;
-        }
-    }
+    let mode = consent.mode;
+    let may_run_twice = action == Steering::Retry
+        && consent.asks()
+        && get(context, &job).await?.counts.contains_key("interrupted");
+    let effect = may_run_twice.then(|| {
+        "a step that was interrupted may have run, wholly or in part; this runs it again".to_owned()
+    });
+    consent
+        .review(context, call.clone().dry_run(), |foreseen| Review {
+            effects: effect.into_iter().collect(),
+            warnings: foreseen.warnings.clone(),
+            ..Review::default()
+        })
+        .await?;
     let job = context.client.ask(mode.of(call)).await?;
     crate::requests::warn(&job.warnings);
     mode.remind();
@@ -152,17 +152,21 @@ pub async fn run(context: &Context, verb: JobVerb) -> Result<(), Error> {
     }
 }
 
-async fn delete(context: &Context, WholeJob { job, yes, mode }: WholeJob) -> Result<(), Error> {
-    if !yes && !mode.dry_run && confirm::can_ask() {
+async fn delete(context: &Context, WholeJob { job, consent }: WholeJob) -> Result<(), Error> {
+    if consent.asks() {
         let found = get(context, &job).await?;
         // The cluster refuses one that has not ended, and says what to do.
         if !is_open(&found) {
             let (id, name) = (found.id, &found.name);
-            confirm::require(&format!("Delete job {id} ({name}) with all its logs?"))?;
+            consent.ask(&Review::of(format!(
+                "this will delete job {id} ({name}) with all its logs"
+            )))?;
         }
     }
     let call = Call::to(&DELETE_JOB, &[&job]).newer();
-    mode.write(context, call, &format!("job {job} is deleted"))
+    consent
+        .mode
+        .write(context, call, &format!("job {job} is deleted"))
         .await
 }
 
@@ -235,7 +239,7 @@ async fn list(context: &Context, query: JobsQuery, limit: usize) -> Result<(), E
     )
     .await?;
     items.truncate(limit);
-    if context.printer.for_programs() || context.printer.is_sheet() {
+    if !context.printer.is_table() {
         return context.printer.list(
             items,
             &[
@@ -256,20 +260,13 @@ async fn list(context: &Context, query: JobsQuery, limit: usize) -> Result<(), E
             it.phase.to_string(),
             counts(it),
             it.ordered_by.clone(),
-            shown("ordered_at", &it.ordered_at),
+            friendly("ordered_at", &it.ordered_at),
         ]
     });
-    context.printer.text(&with_header(
-        &[
-            "JOB",
-            "NAME",
-            "PHASE",
-            "MACHINES",
-            "ORDERED BY",
-            "ORDERED AT",
-        ],
+    context.printer.table(
+        ["JOB", "NAME", "PHASE", "MACHINES", "REQUESTED BY", "AGE"],
         rows,
-    ))
+    )
 }
 
 /// Prints a job with its machines.
@@ -309,7 +306,7 @@ async fn show(context: &Context, job: &Job) -> Result<(), Error> {
             } else {
                 step_name(job, it.step)
             },
-            shown("since_at", &it.since),
+            friendly("since_at", &it.since),
             it.detail,
         ]
     });

@@ -18,6 +18,7 @@ mod compat;
 mod completion;
 mod confirm;
 mod connection;
+mod consent;
 mod content;
 mod context;
 mod context_store;
@@ -49,8 +50,10 @@ mod moment;
 mod node_removal;
 mod nodes;
 mod output;
+mod overview;
 mod params;
 mod profiles;
+mod progress;
 pub mod reference;
 mod render;
 mod requests;
@@ -105,6 +108,10 @@ pub fn main(host: Option<&'static dyn Host>) -> ExitCode {
     ) = Cli::read();
     let is_diff = matches!(command, Command::Diff { .. } | Command::Dhcp(_));
     let printer = Printer::new(connection.output);
+    output::Layout::choose(
+        connection.output == output::Format::Wide,
+        connection.no_headers,
+    );
     let result = match (command, host) {
         (Command::Host(command), Some(host)) => host.run(printer, &connection.data_dir, command),
         (command, _) => {
@@ -133,6 +140,11 @@ pub fn main(host: Option<&'static dyn Host>) -> ExitCode {
 fn error_text(error: &Error, connection: &Connection) -> String {
     if let Some(text) = connection.chosen.as_ref().and_then(|it| it.explain(error)) {
         return text;
+    }
+    if matches!(error, Error::Api(error) if compat::lacks_request(error)) {
+        return format!(
+            "{error}; if the node runs an older version of Muster, use an upgraded one"
+        );
     }
     let Error::Api(ClientError::Problem {
         status: 401,
@@ -174,6 +186,7 @@ fn execute(
 ) -> Result<(), Error> {
     match command {
         Command::Host(_) => return Err(host::missing()),
+        Command::Version => return printer.text(&Cli::command().render_version()),
         Command::Explain { path } => return explain::run(printer, path.as_deref()),
         Command::Backup(options) if options.check => return backup::check(printer, host, &options),
         Command::Import(options) => return import::run(printer, &options),
@@ -195,14 +208,14 @@ fn execute(
         hints: hints.clone(),
     };
     match command {
-        Command::Doctor(options) => runtime.block_on(doctor::run(&context, connection, &options)),
+        Command::Doctor(options) => runtime.block_on(progress::during(doctor::run(&context, connection, &options))),
         Command::Cluster(ClusterCommand::Drill(command)) => {
-            runtime.block_on(drill::run(&context, connection, command))
+            runtime.block_on(progress::during(drill::run(&context, connection, command)))
         }
         Command::Support(SupportCommand::Bundle(options)) => {
-            runtime.block_on(support::bundle(&context, connection, &options))
+            runtime.block_on(progress::during(support::bundle(&context, connection, &options)))
         }
-        command => runtime.block_on(online(&context, command)).inspect(|()| {
+        command => runtime.block_on(progress::during(online(&context, command))).inspect(|()| {
             if context.client.was_stale() && !printer.for_programs() {
                 eprintln!(
                     "muster: this answer may be out of date, because the node cannot reach a quorum"
@@ -285,6 +298,7 @@ async fn online(context: &Context, command: Command) -> Result<(), Error> {
         | Command::Terraform(_)
         | Command::Manual { .. }
         | Command::Doctor(_)
+        | Command::Version
         | Command::Explain { .. }
         | Command::Support(_) => Err(Error::Usage("this command needs no server".to_owned())),
     }

@@ -7,9 +7,11 @@ mod bmc_check;
 mod bmc_driver;
 mod bmc_ssh;
 mod boot;
+mod changes;
 mod claim;
 mod claim_changes;
 mod console;
+mod describe;
 mod discovered;
 mod firmware;
 mod firmware_update;
@@ -21,27 +23,20 @@ mod pools;
 mod power;
 mod rebuild;
 mod release;
-
-use std::collections::BTreeMap;
+mod timeline;
 
 use clap::Subcommand;
 use muster_client::Call;
 use muster_model::ObjectKind;
-use muster_types::bulk::{BULK_LABEL_MACHINES, LabelAll};
-use muster_types::machines::{
-    Boot, CANCEL_INSTALL, GET_MACHINE_PARAMS, GET_MACHINE_SECRETS, GET_TIMELINE, LABEL_MACHINE,
-    LOCK_MACHINE, LabelChanges, NewLock, NewName, RENAME_MACHINE, UNLOCK_MACHINE,
-};
+use muster_types::machines::{GET_MACHINE_PARAMS, GET_MACHINE_SECRETS, NewName, RENAME_MACHINE};
 use muster_types::objects::LIST_OBJECTS;
-use muster_types::values::to_json;
 
 use super::secret_params;
-use crate::resource::bulk::Many;
-use crate::resource::write::Mode;
-use crate::resource::{Verb, list};
+use crate::consent::Consent;
+use crate::resource::{Machines, Verb, each, list};
 use crate::{Context, Error, requests};
-use boot::boot;
 pub use boot::explain as explain_boot;
+use changes::Targets;
 
 /// What can be done with machines.
 #[derive(Debug, Subcommand)]
@@ -49,6 +44,8 @@ pub enum MachineVerb {
     /// What can be done with objects.
     #[command(flatten)]
     Object(Verb),
+    /// Sum up machines: status, OS, addresses, hardware, power, health, use and last steps.
+    Describe(Machines),
     /// Add a machine by its name and MAC. It boots from its disk until you install it.
     Add(add::AddOptions),
     /// Rename a machine. It keeps its UUID, secrets, claim, agent, reservations and history.
@@ -61,16 +58,13 @@ pub enum MachineVerb {
         /// Its new name.
         #[arg(value_name = "NEW")]
         name: String,
-        /// Do not ask first, also if the machine has a purpose, such as being a Kubernetes member.
-        #[arg(short, long)]
-        yes: bool,
         #[command(flatten)]
-        mode: Mode,
+        consent: Consent,
     },
-    /// Install a machine, or all that meet a condition.
+    /// Install an OS on machines.
     ///
     /// The machine boots a bootenv with `installs: true` until it reports that it is installed.
-    Install(install::InstallOptions),
+    Install(Box<install::InstallOptions>),
     /// Power machines on and off through their BMCs, or ask for their state.
     #[command(subcommand)]
     Power(power::PowerVerb),
@@ -108,7 +102,7 @@ pub enum MachineVerb {
     /// They are free immediately, with their disks as they are. A pool that does not exist is created.
     Offer(pools::OfferOptions),
     /// Take machines that nobody has claimed out of their pools.
-    Withdraw(pools::WithdrawOptions),
+    Withdraw(Targets),
     /// Take free machines from a pool: all that are asked for, or none.
     ///
     /// The same command again gives the same machines, and installs nothing. A higher count adds machines. The keys,
@@ -146,66 +140,29 @@ pub enum MachineVerb {
     Claims(pools::ClaimsOptions),
     /// List the pools, each with how many of its machines are free.
     Pools,
-    /// Set what a machine boots from now on, for example `rescue` or `memtest`; `local` is its disk.
-    Boot {
-        /// Name, UUID, MAC or IP address of the machine.
-        machine: String,
-        /// Boot this bootenv. It must not be one that installs.
-        #[arg(long, value_name = "NAME")]
-        bootenv: String,
-        /// Even if the templates of this bootenv do not render for the machine.
-        #[arg(long)]
-        force: bool,
-        /// Do not ask first, also if the machine is in use.
-        #[arg(short, long)]
-        yes: bool,
-        #[command(flatten)]
-        mode: Mode,
-    },
-    /// Cancel the install of a machine. It then boots from its disk.
-    Cancel {
-        /// Name, UUID, MAC or IP address of the machine.
-        machine: String,
-        #[command(flatten)]
-        mode: Mode,
-    },
-    /// Lock a machine, so that it cannot be changed, installed or deleted.
+    /// Set what machines boot from now on, such as `rescue`; `local` is the disk.
+    Boot(boot::BootOptions),
+    /// Cancel the installs of machines. They then boot from their disks.
+    Cancel(Targets),
+    /// Lock machines, so that they cannot be changed, installed or deleted.
     Lock {
-        /// Name, UUID, MAC or IP address of the machine.
-        machine: String,
+        #[command(flatten)]
+        targets: Targets,
         /// Store this reason with the lock.
         #[arg(long, value_name = "TEXT", default_value = "")]
         reason: String,
-        #[command(flatten)]
-        mode: Mode,
     },
-    /// Unlock a machine, so that it can be changed again.
-    Unlock {
-        /// Name, UUID, MAC or IP address of the machine.
-        machine: String,
-        #[command(flatten)]
-        mode: Mode,
-    },
+    /// Unlock machines, so that they can be changed again.
+    Unlock(Targets),
     /// Set or remove labels of a machine, or of all that meet a condition.
-    Label {
-        /// Name, UUID, MAC or IP address of the machine. Leave it out with -l or --where.
-        machine: String,
-        /// NAME=VALUE to set, NAME- to remove.
-        #[arg(required_unless_present = "selector", value_name = "LABEL", value_parser = label)]
-        labels: Vec<(String, Option<String>)>,
-        #[command(flatten)]
-        many: Many,
-    },
+    Label(changes::LabelOptions),
     /// List the machines that have a label.
     Labelled {
         /// NAME or NAME=VALUE.
         label: String,
     },
     /// Print the params of a machine, with their values and where these come from.
-    Params {
-        /// Name, UUID, MAC or IP address of the machine.
-        machine: String,
-    },
+    Params(Machines),
     /// Print the secure params of a machine with their values. The audit log notes who read them.
     Secrets {
         /// Name, UUID, MAC or IP address of the machine.
@@ -214,23 +171,12 @@ pub enum MachineVerb {
         param: Option<String>,
     },
     /// Print the last report of a machine, for example why its install failed.
-    Report {
-        /// Name, UUID, MAC or IP address of the machine.
-        machine: String,
-    },
+    Report(Machines),
     /// Print the last boot steps of a machine, as the nodes saw them.
-    Timeline {
-        /// Name, UUID, MAC or IP address of the machine.
-        machine: String,
-    },
+    Timeline(Machines),
     /// List the machines that are booting or have booted in the last hour, each with its last step.
     Boots,
 }
-
-/// What a table shows of a timeline.
-const FACTS: &[&str] = &[
-    "at", "node", "fact", "boots", "attempt", "address", "name", "path", "phase", "why", "times",
-];
 
 /// What a table shows of params.
 const PARAMS: &[&str] = &["name", "value", "from", "problem"];
@@ -243,17 +189,16 @@ pub async fn run(context: &Context, verb: MachineVerb) -> Result<(), Error> {
         MachineVerb::Rename {
             machine,
             name,
-            yes,
-            mode,
+            consent,
         } => {
             let done = format!("{machine} is renamed to {name}");
             let call = Call::to(&RENAME_MACHINE, &[&machine])
                 .body(&NewName { name })
                 .newer();
-            mode.confirm_use(context, call.clone(), yes).await?;
-            mode.write_briefly(context, call, &done).await
+            consent.review_write(context, call.clone(), None).await?;
+            consent.mode.write_briefly(context, call, &done).await
         }
-        MachineVerb::Install(options) => install::run(context, options).await,
+        MachineVerb::Install(options) => install::run(context, *options).await,
         MachineVerb::Power(verb) => power::run(context, verb).await,
         MachineVerb::Enroll(options) => crate::jobs::agent::enroll(context, options).await,
         MachineVerb::Health(options) => health::run(context, options).await,
@@ -277,67 +222,12 @@ pub async fn run(context: &Context, verb: MachineVerb) -> Result<(), Error> {
         MachineVerb::Release(options) => release::run(context, options).await,
         MachineVerb::Claims(options) => pools::claims(context, options).await,
         MachineVerb::Pools => pools::usage(context).await,
-        MachineVerb::Boot {
-            machine,
-            bootenv,
-            force,
-            yes,
-            mode,
-        } => boot(context, &machine, &bootenv, force, yes, mode).await,
-        MachineVerb::Cancel { machine, mode } => {
-            let done = format!("the install of {machine} is cancelled");
-            mode.write(context, Call::to(&CANCEL_INSTALL, &[&machine]), &done)
-                .await
-        }
-        MachineVerb::Lock {
-            machine,
-            reason,
-            mode,
-        } => {
-            let call = Call::to(&LOCK_MACHINE, &[&machine]).body(&NewLock { reason });
-            let done = format!(
-                "{machine} is locked; `muster machines unlock {machine}` allows changes again"
-            );
-            mode.write_briefly_on_terminal(context, call, &done).await
-        }
-        MachineVerb::Unlock { machine, mode } => {
-            let done = format!("{machine} is unlocked");
-            mode.write(context, Call::to(&UNLOCK_MACHINE, &[&machine]), &done)
-                .await
-        }
-        MachineVerb::Label {
-            machine,
-            mut labels,
-            many,
-        } if many.selects() => {
-            // There is no machine, so the first word is a label too.
-            labels
-                .push(label(&machine).map_err(|why| Error::Usage(format!("`{machine}`: {why}")))?);
-            let labels = each_once(labels)?;
-            let call = Call::to(&BULK_LABEL_MACHINES, &[]);
-            many.run(
-                context,
-                ("machines", "label"),
-                call,
-                LabelAll { labels },
-                true,
-            )
-            .await
-        }
-        MachineVerb::Label {
-            machine,
-            labels,
-            many,
-        } => {
-            let call = Call::to(&LABEL_MACHINE, &[&machine]).body(&each_once(labels)?);
-            many.mode
-                .write(
-                    context,
-                    call,
-                    &format!("the labels of {machine} are changed"),
-                )
-                .await
-        }
+        MachineVerb::Describe(machines) => describe::run(context, &machines).await,
+        MachineVerb::Boot(options) => boot::run(context, &options).await,
+        MachineVerb::Cancel(targets) => changes::cancel(context, targets).await,
+        MachineVerb::Lock { targets, reason } => changes::lock(context, targets, reason).await,
+        MachineVerb::Unlock(targets) => changes::unlock(context, targets).await,
+        MachineVerb::Label(options) => changes::set_labels(context, options).await,
         MachineVerb::Labelled { label } => {
             let plain = Call::to(&LIST_OBJECTS, &["machines"])
                 .query("label", &label)
@@ -349,51 +239,28 @@ pub async fn run(context: &Context, verb: MachineVerb) -> Result<(), Error> {
             }
             list::print_usual(context, "machines", search, Some(plain)).await
         }
-        MachineVerb::Params { machine } => {
-            let page = context
-                .client
-                .json(Call::to(&GET_MACHINE_PARAMS, &[&machine]));
-            context.printer.list(requests::items(page.await?), PARAMS)
+        MachineVerb::Params(machines) => {
+            let params = async |machine: &str| {
+                Ok(requests::items(
+                    context
+                        .client
+                        .json(Call::to(&GET_MACHINE_PARAMS, &[machine]))
+                        .await?,
+                ))
+            };
+            each::list(context, &machines, PARAMS, params).await
         }
         MachineVerb::Secrets { machine, param } => {
             secret_params::print(context, &GET_MACHINE_SECRETS, &machine, param).await
         }
-        MachineVerb::Report { machine } => console::report(context, &machine).await,
-        MachineVerb::Timeline { machine } => {
-            let page = context.client.json(Call::to(&GET_TIMELINE, &[&machine]));
-            context.printer.list(requests::items(page.await?), FACTS)
+        MachineVerb::Report(machines) => {
+            let report = async |machine: &str| console::report(context, machine).await;
+            each::show(context, &machines, report, |report| {
+                context.printer.object(report)
+            })
+            .await
         }
-        MachineVerb::Boots => {
-            let call = Call::to(&muster_types::machines::LIST_BOOTS, &[]).newer();
-            let mut boots = requests::pages(context, call, None).await?;
-            for json in boots.iter_mut().filter(|_| !context.printer.for_programs()) {
-                let mut boot: Boot = requests::read(json)?;
-                *json = to_json(&boot.steps.pop().unwrap_or_default());
-                json["machine"] = boot.machine.into();
-            }
-            context.printer.list(boots, &[&["machine"], FACTS].concat())
-        }
-    }
-}
-
-/// The labels as a map.
-fn each_once(labels: Vec<(String, Option<String>)>) -> Result<LabelChanges, Error> {
-    let mut changes = BTreeMap::new();
-    for (name, value) in labels {
-        if changes.insert(name.clone(), value).is_some() {
-            return Err(Error::Usage(format!(
-                "label `{name}` is given twice; give it only once"
-            )));
-        }
-    }
-    Ok(LabelChanges(changes))
-}
-
-/// Reads `NAME=VALUE`, or `NAME-` for a label to remove.
-fn label(text: &str) -> Result<(String, Option<String>), String> {
-    match (text.split_once('='), text.strip_suffix('-')) {
-        (Some((name, value)), _) => Ok((name.to_owned(), Some(value.to_owned()))),
-        (None, Some(name)) => Ok((name.to_owned(), None)),
-        (None, None) => Err("write NAME=VALUE to set a label, or NAME- to remove it".to_owned()),
+        MachineVerb::Timeline(machines) => timeline::print(context, &machines).await,
+        MachineVerb::Boots => timeline::print_boots(context).await,
     }
 }

@@ -49,6 +49,7 @@ pub enum MediaVerb {
     /// run the command again: it continues where it stopped.
     Import(import::ImportOptions),
     /// List the media: for which OS, how large, how old, and on which nodes.
+    #[command(alias = "ls")]
     List(ListOptions),
     /// Show one.
     Get {

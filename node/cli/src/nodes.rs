@@ -9,10 +9,10 @@ pub async fn run(context: &Context, verb: Look) -> Result<(), Error> {
         Look::Delete(it) if it.if_match.is_some() => {
             "--if-match does not work for nodes; leave it out"
         }
-        Look::Delete(it) if it.key.is_none() => {
+        Look::Delete(it) if it.selection.only().is_none() => {
             "nodes are removed one at a time; give the name of one"
         }
-        Look::Delete(it) if it.many.mode.dry_run => {
+        Look::Delete(it) if it.consent.mode.dry_run => {
             "removing a node has no dry run; nothing was done"
         }
         _ => return look(context, "nodes", verb).await,

@@ -1,9 +1,13 @@
 //! Printing answers: tables for people, JSON and YAML for programs.
 
+mod cells;
 mod sheet;
 pub mod style;
+mod table;
 
+pub use cells::{ago, cell, counted, friendly, plain, shown};
 pub use muster_input::yaml::yaml;
+pub use table::{Layout, aligned, with_header};
 
 use std::io::{self, IsTerminal as _, Write};
 
@@ -12,18 +16,18 @@ use muster_types::fields::ADDRESSES6;
 use muster_types::values::to_json;
 use serde::Serialize;
 use serde_json::Value;
-use unicode_width::{UnicodeWidthChar as _, UnicodeWidthStr as _};
 
 use super::{Error, terminal};
-
-/// Widest cell of a table, in columns of a terminal.
-const CELL_MAX: usize = 48;
 
 /// How answers are printed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum Format {
     /// Text for people.
     Table,
+    /// As `table`, with more columns and exact times, and not fitted to the terminal.
+    Wide,
+    /// Only the first column of a list, without a header.
+    Name,
     /// JSON: a list as an array, a single item as an object.
     Json,
     /// YAML with the same structure as the JSON.
@@ -65,7 +69,7 @@ impl Printer {
         match self.0 {
             Format::Json => self.text(&format!("{value:#}\n")),
             Format::Yaml => self.text(&yaml(value)),
-            Format::Table | Format::Csv => {
+            Format::Table | Format::Wide | Format::Name | Format::Csv => {
                 let mut value = value.clone();
                 style::localise("", &mut value);
                 self.text(&yaml(&value))
@@ -73,29 +77,77 @@ impl Printer {
         }
     }
 
-    /// As [`Printer::list`], but a table does not cut its last column, which has a message.
-    pub fn list_with_message(self, items: Vec<Value>, columns: &[&str]) -> Result<(), Error> {
-        let (Format::Table, [first @ .., message]) = (self.0, columns) else {
-            return self.list(items, columns);
-        };
-        let header = Vec::from_iter(columns.iter().map(|name| name.to_uppercase()));
-        let rows = items.iter().map(|item| {
-            let cells = first.iter().map(|name| cell(item, name));
-            Vec::from_iter(cells.chain([plain(&item[message])]))
-        });
-        self.text(&with_header(
-            &Vec::from_iter(header.iter().map(String::as_str)),
-            rows,
-        ))
-    }
-
     /// A list. A table has these columns, named by their fields.
     pub fn list(self, items: Vec<Value>, columns: &[&str]) -> Result<(), Error> {
         let columns = &with_ipv6_columns(&items, columns);
         match self.0 {
-            Format::Table => self.text(&table(&items, columns)),
             Format::Csv => self.file(&sheet::csv(&items, columns)),
             Format::Json | Format::Yaml => self.object(&Value::Array(items)),
+            Format::Table | Format::Wide | Format::Name => {
+                let rows = items
+                    .iter()
+                    .map(|item| columns.iter().map(|field| cell(item, field)).collect());
+                self.table(columns.iter().map(|field| cells::heading(field)), rows)
+            }
+        }
+    }
+
+    /// As [`Printer::list`], for fields that the user has asked for. They keep their names and their exact values.
+    pub fn fields(self, items: Vec<Value>, fields: &[&str]) -> Result<(), Error> {
+        if !self.is_table() {
+            return self.list(items, fields);
+        }
+        let rows = items.iter().map(|item| {
+            fields
+                .iter()
+                .map(|field| shown(field, &item.get(field)))
+                .collect()
+        });
+        self.table(
+            fields
+                .iter()
+                .map(|field| field.to_uppercase().replace('_', " ")),
+            rows,
+        )
+    }
+
+    /// A list for people.
+    pub fn table(
+        self,
+        header: impl IntoIterator<Item = impl AsRef<str>>,
+        rows: impl IntoIterator<Item = Vec<String>>,
+    ) -> Result<(), Error> {
+        let mut rows = rows.into_iter().peekable();
+        if self.0 == Format::Name {
+            let names = rows.filter_map(|row| Some(terminal::one_line(row.first()?) + "\n"));
+            return self.text(&names.collect::<String>());
+        }
+        if rows.peek().is_none() && io::stdout().is_terminal() {
+            return self.text("None found.\n");
+        }
+        let header: Vec<_> = header.into_iter().collect();
+        self.text(&with_header(
+            &header.iter().map(AsRef::as_ref).collect::<Vec<_>>(),
+            rows,
+        ))
+    }
+
+    /// Whether lists are printed for people. Only then may their columns differ from the released ones.
+    pub fn is_table(self) -> bool {
+        matches!(self.0, Format::Table | Format::Wide | Format::Name)
+    }
+
+    /// Whether a person reads the output as it is printed, and has not asked for everything.
+    pub fn is_brief(self) -> bool {
+        self.0 == Format::Table && io::stdout().is_terminal()
+    }
+
+    /// The answer to a write: `done` on a terminal. A pipe gets the whole object, because scripts read it.
+    pub fn written(self, answer: &Value, done: &str) -> Result<(), Error> {
+        if answer.is_null() || (self.is_brief() && !done.is_empty()) {
+            self.done(done)
+        } else {
+            self.object(answer)
         }
     }
 
@@ -114,8 +166,8 @@ impl Printer {
         match self.0 {
             Format::Json => self.text(&format!("{value}\n")),
             Format::Yaml => self.text(&format!("---\n{}", yaml(value))),
-            Format::Table | Format::Csv if value["action"] == "synced" => Ok(()),
-            Format::Table | Format::Csv => {
+            _ if value["action"] == "synced" => Ok(()),
+            Format::Table | Format::Wide | Format::Name | Format::Csv => {
                 let cell = |name| cell(value, name);
                 self.text(&format!(
                     "{} {:>12} {:8} {} {} ({})\n",
@@ -133,7 +185,9 @@ impl Printer {
     /// What was done, for people only.
     pub fn done(self, text: &str) -> Result<(), Error> {
         match self.0 {
-            Format::Table | Format::Csv => self.text(&format!("{text}\n")),
+            Format::Table | Format::Wide | Format::Name | Format::Csv => {
+                self.text(&format!("{text}\n"))
+            }
             Format::Json | Format::Yaml => Ok(()),
         }
     }
@@ -155,6 +209,7 @@ fn with_ipv6_columns<'a>(items: &[Value], columns: &[&'a str]) -> Vec<&'a str> {
 }
 
 fn write(text: &str) -> Result<(), Error> {
+    crate::progress::before_output(text);
     let mut out = io::stdout().lock();
     out.write_all(text.as_bytes())?;
     Ok(out.flush()?)
@@ -176,115 +231,12 @@ fn subject(event: &Value) -> String {
         .join(" ")
 }
 
-/// A table with a header.
+/// A table with a header, as part of a longer text.
 pub fn table(items: &[impl Serialize], columns: &[&str]) -> String {
-    let header = columns
-        .iter()
-        .map(|name| name.to_uppercase().replace('_', " "))
-        .collect();
+    let header: Vec<String> = columns.iter().map(|field| cells::heading(field)).collect();
     let rows = items
         .iter()
         .map(to_json)
-        .map(|item| columns.iter().map(|name| cell(&item, name)).collect());
-    aligned(std::iter::once(header).chain(rows).collect())
-}
-
-/// Rows below a header, with aligned columns.
-pub fn with_header(header: &[&str], rows: impl IntoIterator<Item = Vec<String>>) -> String {
-    let header = header.iter().map(|it| (*it).to_owned()).collect();
-    aligned(std::iter::once(header).chain(rows).collect())
-}
-
-/// Rows with aligned columns. No cell can begin another row.
-pub fn aligned(mut rows: Vec<Vec<String>>) -> String {
-    for cell in rows.iter_mut().flatten() {
-        *cell = cell.replace(terminal::is_obeyed, " ");
-    }
-    let width = |column: usize| {
-        let cells = rows.iter().filter_map(|row| row.get(column));
-        cells.map(|cell| cell.width()).max().unwrap_or_default()
-    };
-    let columns = rows.first().map_or(0, Vec::len);
-    let widths: Vec<usize> = (0..columns).map(width).collect();
-    let mut text = String::new();
-    for row in &rows {
-        let cells: Vec<String> = row
-            .iter()
-            .zip(&widths)
-            .zip(rows.first().into_iter().flatten())
-            .map(|((cell, width), heading)| {
-                let padding = " ".repeat(width.saturating_sub(cell.width()));
-                style::painted(style::of_cell(heading, cell), cell) + &padding
-            })
-            .collect();
-        text.push_str(cells.join("  ").trim_end());
-        text.push('\n');
-    }
-    text
-}
-
-/// A field as a table shows it.
-pub fn cell(item: &Value, name: &str) -> String {
-    shown(name, &item.get(name))
-}
-
-/// The value of a field with this name, as a table shows it.
-pub fn shown(name: &str, value: &impl Serialize) -> String {
-    let mut value = match to_json(value) {
-        Value::Object(_) if name == "locked" => true.into(),
-        value => value,
-    };
-    style::localise(name, &mut value);
-    let text = plain(&value).replace(char::is_control, " ");
-    // A reason usually ends with the command that fixes it.
-    if text.width() <= CELL_MAX || name == "why" {
-        return text;
-    }
-    let mut width = 0;
-    let start = text.chars().take_while(|character| {
-        width += character.width().unwrap_or_default();
-        width < CELL_MAX
-    });
-    start.chain(['…']).collect()
-}
-
-/// A value as people read it.
-pub fn plain(value: &Value) -> String {
-    match value {
-        Value::Null => "-".to_owned(),
-        Value::String(text) if text.is_empty() => "-".to_owned(),
-        Value::String(text) => text.clone(),
-        Value::Bool(true) => "yes".to_owned(),
-        Value::Bool(false) => "no".to_owned(),
-        Value::Array(items) if items.is_empty() => "-".to_owned(),
-        Value::Array(items) => items.iter().map(plain).collect::<Vec<_>>().join(","),
-        Value::Object(_) | Value::Number(_) => value.to_string(),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use serde_json::json;
-
-    use super::table;
-
-    #[test]
-    fn wide_characters_take_two_columns() {
-        let items = [
-            json!({"a": "東京", "b": 1}),
-            json!({"a": "e\u{301}", "b": "東".repeat(30)}),
-        ];
-        let expected = format!("A     B\n東京  1\ne\u{301}     {}…\n", "東".repeat(23));
-        assert_eq!(table(&items, &["a", "b"]), expected);
-    }
-
-    #[test]
-    fn a_table_is_as_wide_as_it_needs_to_be() {
-        let items = [
-            json!({"name": "m1", "macs": ["a", "b"], "available": true}),
-            json!({"name": "machine-2", "macs": [], "available": false}),
-        ];
-        let expected = "NAME       MACS  AVAILABLE\nm1         a,b   yes\nmachine-2  -     no\n";
-        assert_eq!(table(&items, &["name", "macs", "available"]), expected);
-    }
+        .map(|item| columns.iter().map(|field| cell(&item, field)).collect());
+    with_header(&header.iter().map(String::as_str).collect::<Vec<_>>(), rows)
 }

@@ -67,7 +67,9 @@ pub struct Place {
 /// A verb on params.
 pub async fn run(context: &Context, verb: ParamVerb) -> Result<(), Error> {
     match verb {
-        ParamVerb::Declaration(Verb::Look(Look::Get { key })) => get(context, &key).await,
+        ParamVerb::Declaration(Verb::Look(Look::Get(selection))) if selection.only().is_some() => {
+            get(context, selection.only().unwrap_or_default()).await
+        }
         ParamVerb::Declaration(verb) => {
             crate::resource::run(context, ObjectKind::Param, verb).await
         }

@@ -223,3 +223,11 @@ pub fn columns(resource: &str) -> &'static [&'static str] {
         _ => &["name", "created_at", "updated_at"],
     }
 }
+
+/// None if the user lacks the permission.
+pub fn if_allowed<T>(answer: Result<T, Error>) -> Result<Option<T>, Error> {
+    match answer {
+        Err(Error::Api(ClientError::Problem { status: 403, .. })) => Ok(None),
+        answer => answer.map(Some),
+    }
+}

@@ -1,14 +1,17 @@
 //! `muster status`: the site at a glance, and the next step of a new one.
 
+use std::collections::BTreeMap;
+
 use muster_client::{Call, Error as ClientError};
 use muster_input::params::ssh_keys;
 use muster_model::state::GLOBAL;
 use muster_model::{Bootenv, Medium, ObjectKind, Subnet, Subnet6};
 use muster_types::cluster::{Cluster, DIAGNOSE, GET_CLUSTER, Probe, Severity};
+use muster_types::fields::STATUS;
 use serde::Serialize;
 
 use crate::output::{aligned, shown};
-use crate::requests::list_of;
+use crate::requests::{if_allowed, list_of, pages};
 use crate::resource::{search, stored};
 use crate::{Context, Error, compat, confirm};
 
@@ -45,6 +48,31 @@ struct MachineCounts {
     installed: u64,
     installing: u64,
     failed: u64,
+    /// How many have each status. The three counts above are about their last installs.
+    by_status: BTreeMap<String, u64>,
+}
+
+impl MachineCounts {
+    fn for_people(&self) -> String {
+        let Self {
+            total,
+            installed,
+            installing,
+            failed,
+            by_status,
+        } = self;
+        let counts: Vec<String> = by_status
+            .iter()
+            .map(|(status, count)| format!("{count} {status}"))
+            .collect();
+        match (total, counts.is_empty()) {
+            (0, _) => "none".to_owned(),
+            (_, true) => {
+                format!("{total} ({installed} installed, {installing} installing, {failed} failed)")
+            }
+            (_, false) => format!("{total} ({})", counts.join(", ")),
+        }
+    }
 }
 
 #[derive(Serialize)]
@@ -78,13 +106,6 @@ pub async fn run(context: &Context) -> Result<(), Error> {
     match status.cluster {
         Some(ClusterStatus { quorum: false, .. }) => Err(Error::NoQuorum),
         _ => Ok(()),
-    }
-}
-
-fn if_allowed<T>(answer: Result<T, Error>) -> Result<Option<T>, Error> {
-    match answer {
-        Err(Error::Api(ClientError::Problem { status: 403, .. })) => Ok(None),
-        answer => answer.map(Some),
     }
 }
 
@@ -142,7 +163,28 @@ async fn count(context: &Context, resource: &str, condition: Option<&str>) -> Re
 }
 
 async fn machines(context: &Context) -> Result<MachineCounts, Error> {
+    let machines = match pages(
+        context,
+        search("machines", None).query("fields", STATUS),
+        None,
+    )
+    .await
+    {
+        // Nodes of 0.6.0 do not know the field.
+        Err(Error::Api(ClientError::Problem {
+            status: 400 | 422, ..
+        })) => Vec::new(),
+        machines => machines?,
+    };
+    let mut by_status = BTreeMap::new();
+    for status in machines
+        .iter()
+        .filter_map(|machine| machine[STATUS].as_str())
+    {
+        *by_status.entry(status.to_owned()).or_default() += 1;
+    }
     Ok(MachineCounts {
+        by_status,
         total: count(context, "machines", None).await?,
         installed: count(context, "machines", Some("phase = installed")).await?,
         installing: count(context, "machines", Some("phase in (armed, open)")).await?,
@@ -190,8 +232,11 @@ async fn first_missing_step(context: &Context) -> Result<Option<String>, Error> 
     let installers: Vec<Bootenv> = stored::all(context, installers).await?;
     Ok(Some(match installers.first() {
         None => "muster media add image".to_owned(),
-        Some(_) if count(context, "machines", None).await? == 0 => {
-            "muster machines add NAME --mac MAC".to_owned()
+        Some(bootenv) if count(context, "machines", None).await? == 0 => {
+            format!(
+                "muster machines install NAME --mac MAC --bootenv {}",
+                bootenv.name
+            )
         }
         Some(bootenv) => format!("muster machines install NAME --bootenv {}", bootenv.name),
     }))
@@ -225,16 +270,7 @@ impl SiteStatus {
                 .map(|SubnetStatus { name, cidr, mode }| format!("{name} ({cidr}, {mode})"));
             listed(&texts.collect::<Vec<_>>())
         });
-        let machines = self.machines.as_ref().map(
-            |MachineCounts {
-                 total,
-                 installed,
-                 installing,
-                 failed,
-             }| {
-                format!("{total} ({installed} installed, {installing} installing, {failed} failed)")
-            },
-        );
+        let machines = self.machines.as_ref().map(MachineCounts::for_people);
         let findings = self.findings.as_ref().map(|counts| match counts {
             FindingCounts {
                 errors: 0,

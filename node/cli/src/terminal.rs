@@ -27,7 +27,9 @@ static OWN_ESCAPE: LazyLock<String> =
 
 /// Writes to standard error. Unlike the standard macros, it does not panic if the reader has closed the pipe.
 pub fn tell(words: fmt::Arguments<'_>, end: &str) {
-    let _ = write!(io::stderr(), "{}{end}", harmless(&words.to_string()));
+    let text = harmless(&words.to_string()) + end;
+    crate::progress::before_output(&text);
+    let _ = io::stderr().write_all(text.as_bytes());
 }
 
 /// Marks a code for the terminal as our own, so that [`harmless`] lets it through.

@@ -187,7 +187,7 @@ fn an_order_and_a_lock_are_sentences_on_a_terminal_and_records_elsewhere() {
     for (line, sentence, field, undo) in [
         (
             "machines install a-1 --bootenv deb",
-            "a-1 will be installed with deb",
+            "a-1: install of deb requested",
             "attempts",
             "machines cancel a-1",
         ),

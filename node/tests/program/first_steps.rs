@@ -52,7 +52,7 @@ fn status_names_the_console_and_the_next_command() {
     for part in [
         "1 of 1 healthy",
         site.url.as_str(),
-        "1 (0 installed",
+        "1 (1 unknown)",
         "muster init",
     ] {
         assert!(text.contains(part), "no {part:?} in {text}");
@@ -93,7 +93,7 @@ fn a_guessed_command_names_the_right_one() {
         ("power", "muster machines power"),
         ("deploy", "muster machines install"),
         ("hosts", "muster machines list"),
-        ("version", "muster --version"),
+        ("import rack.csv", "muster machines import rack.csv"),
         ("machines show m1", "muster machines get"),
         ("setup", "muster init"),
     ] {

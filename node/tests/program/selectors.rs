@@ -67,15 +67,15 @@ fn many_machines_are_listed_and_changed() {
 fn tables_are_for_people() {
     let (user, _site) = logged_in();
     user.done("machines install a-1 --bootenv deb");
-    let table = user.check("TERM=xterm machines list", 0, " armed ");
-    for heading in ["ADDRESS", "BOOTENV", "PHASE", "LOCKED", "LAST SEEN"] {
+    let table = user.check("TERM=xterm machines list", 0, " pending ");
+    for heading in ["ADDRESS", "STATUS", "OS", "POWER", "SEEN"] {
         assert!(table.contains(heading), "{table}");
     }
     user.terminal("env TERM=xterm muster machines list")
-        .shows("\x1b[33marmed");
+        .shows("\x1b[33mpending");
     user.terminal("env TERM=xterm NO_COLOR=1 muster machines list")
-        .shows(" armed ");
-    user.check("TZ=IST-5:30 users list", 0, "+05:30");
+        .shows(" pending ");
+    user.check("TZ=IST-5:30 users list -o wide", 0, "+05:30");
     user.check("TZ=IST-5:30 users list -o json", 0, "Z\"");
     for resource in muster_types::resource::Resource::all() {
         user.done(&format!("{} list", resource.plural()));

@@ -36,12 +36,14 @@ fn a_machine_is_installed_beside_a_router_and_reached_by_ssh() -> Result<()> {
     let _node = serve(&host, steps.next().context("the page has no commands")?)?;
     let mut machine = None;
     for (command, expected) in steps {
-        if command.starts_with("muster machines wait") {
-            machine = Some(install_and_boot(&host)?);
-        }
         let output = match command.strip_prefix("ssh ") {
             Some(rest) => on_terminal(&host, &format!("{SSH} {rest}"))?,
             None if command == "muster media add image" => add_small_image(&host, command)?,
+            None if command.ends_with("--wait") => {
+                let (output, booted) = install(&host, command)?;
+                machine = Some(booted);
+                output
+            }
             None => on_terminal(&host, command)?,
         };
         println!("$ {command}\n{output}");
@@ -100,17 +102,23 @@ fn serve(host: &Host, (command, expected): (&str, &str)) -> Result<Daemon> {
     started.map(|()| node)
 }
 
-/// Runs a command on a terminal, and answers its questions with Enter.
 fn on_terminal(host: &Host, command: &str) -> Result<String> {
+    lab::run(&mut typed(host, command)?)
+}
+
+/// A command on a terminal, whose questions are answered with Enter.
+fn typed(host: &Host, command: &str) -> Result<Command> {
     let enter = if command == "muster init" {
-        r"\n\n\n\n"
+        r"\n\n\n\n\n"
     } else {
         ""
     };
     let script = format!(
         r#"printf '{enter}' | timeout 1200 script --quiet --return --command "$TYPED" /dev/null"#
     );
-    lab::run(shell(host, &script)?.env("TYPED", command))
+    let mut shell = shell(host, &script)?;
+    shell.env("TYPED", command);
+    Ok(shell)
 }
 
 /// The build needs Debian's mirror, so it runs outside the lab's network, and reaches the node by its socket.
@@ -125,13 +133,25 @@ fn add_small_image(host: &Host, command: &str) -> Result<String> {
     )
 }
 
-/// What the reader does at the machine. QEMU ends when the installer restarts it.
-fn install_and_boot(host: &Host) -> Result<Machine> {
+/// Runs the command that waits for the install, and boots the machine meanwhile.
+fn install(host: &Host, command: &str) -> Result<(String, Machine)> {
     // For an emulated machine without a screen.
     on_terminal(
         host,
         "muster params set kernel-args no_timer_check && muster params set console ttyS0,115200n8",
     )?;
+    let mut waiting = typed(host, command)?;
+    let waiting = std::thread::spawn(move || lab::run(&mut waiting));
+    on_terminal(host, "muster machines wait web1 --for exists --timeout 2m")?;
+    let machine = install_and_boot(host)?;
+    Ok((
+        waiting.join().ok().context("the command has panicked")??,
+        machine,
+    ))
+}
+
+/// What the reader does at the machine. QEMU ends when the installer restarts it.
+fn install_and_boot(host: &Host) -> Result<Machine> {
     let disk = host.lab().dir().join("disk");
     File::create(&disk)?.set_len(256 << 20)?;
     let drive = format!("file={},format=raw,if=none,id=disk", disk.display());

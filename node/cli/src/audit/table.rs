@@ -3,7 +3,8 @@
 use muster_model::listing;
 use muster_types::audit::{AuditEntry, FieldChange};
 
-use crate::output::{plain, shown, with_header};
+use crate::output::{friendly, plain, shown};
+use crate::{Error, Printer};
 
 /// The most characters of a changed value. `-o yaml` has all of them.
 const VALUE_MAX: usize = 40;
@@ -12,11 +13,11 @@ const LEAD: usize = 10;
 /// The most changed fields on a line.
 const FIELDS_MAX: usize = 8;
 
-pub fn table(entries: &[AuditEntry]) -> String {
+pub fn print(printer: Printer, entries: &[AuditEntry]) -> Result<(), Error> {
     let header = [
         "AT", "ACTOR", "FROM", "ACTION", "KIND", "KEY", "RESULT", "DETAIL",
     ];
-    with_header(&header, entries.iter().map(row))
+    printer.table(header, entries.iter().map(row))
 }
 
 fn row(entry: &AuditEntry) -> Vec<String> {
@@ -32,7 +33,7 @@ fn row(entry: &AuditEntry) -> Vec<String> {
         .map(|count| format!(": {count} times"))
         .unwrap_or_default();
     let cells = [
-        shown("at", &entry.at),
+        friendly("at", &entry.at),
         shown("actor", &entry.actor) + &by,
         shown("from", &origin.arrival.address.unwrap_or(origin.node)),
         shown("action", &entry.action),

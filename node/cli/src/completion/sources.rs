@@ -58,6 +58,7 @@ impl Source {
         match (group, id) {
             (_, "context") | ("context", "name") => Some(Self::Contexts),
             ("explain", "path") => Some(Self::ExplainPaths),
+            ("run" | "exec" | "agent", "key") => keys("machines"),
             (_, "key") | ("users" | "params", "name") => keys(group),
             (_, "sort" | "fields") => group.parse().ok().map(Self::Fields),
             (

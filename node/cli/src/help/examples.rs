@@ -6,8 +6,19 @@ use muster_types::resource::Resource;
 /// all kinds that have no example of their own for this verb.
 const ALL: &str = include_str!("examples.txt");
 
+/// `muster machines` has too many commands to show the examples of all.
+const OF_MACHINES: &str = "\
+muster machines list
+muster machines describe web1
+muster machines install web1 --mac 52:54:00:00:00:51 --bootenv image --wait
+muster machines install -l rack=r1 --bootenv image --power --wait
+muster machines power cycle web1 web2";
+
 /// The examples of a command such as `machines install`, as lines for a shell.
 pub fn of(path: &str) -> String {
+    if path == "machines" {
+        return OF_MACHINES.to_owned();
+    }
     let own = written_for(path);
     let resource = |plural| Resource::all().find(|it| it.plural() == plural);
     match path.split_once(' ') {

@@ -11,9 +11,11 @@ use muster_types::limits::PAGE_MAX;
 use muster_types::liveness::AGENT;
 use muster_types::values::to_json;
 
+use crate::consent::Consent;
 use crate::media::AgentFile;
 use crate::requests::pages;
-use crate::resource::{Selector, search, stored, upload};
+use crate::resource::bulk::Many;
+use crate::resource::{Machines, Selector, each, search, stored, upload};
 use crate::{Context, Error, compat};
 
 const HOW_TO_NAME: &str = "run: muster agent upload";
@@ -33,16 +35,17 @@ pub enum AgentVerb {
     ///
     /// An agent is `silent` if no node has heard it for 75 s. It is `unknown` if a node may have missed its call: just
     /// after a node has started or failed.
+    #[command(alias = "ls")]
     List(Selector),
     /// Show whether a machine has an agent, whether that lives, and the job that it is in.
-    Get {
-        /// Name, UUID, MAC or IP address of the machine.
-        machine: String,
-    },
+    Get(Machines),
     /// End the credential of the agent of a machine. It gets no further script.
     Dismiss {
-        /// Name, UUID, MAC or IP address of the machine.
-        machine: String,
+        #[command(flatten)]
+        machines: Machines,
+        /// With -l or --where: do not ask first.
+        #[arg(short, long)]
+        yes: bool,
     },
 }
 
@@ -63,32 +66,55 @@ pub async fn run(context: &Context, verb: AgentVerb) -> Result<(), Error> {
                 .done(&format!("the nodes serve this agent for {}", agent.arch))
         }
         AgentVerb::List(selector) => list(context, &selector).await,
-        AgentVerb::Get { machine } => context.printer.object(
-            &context
-                .client
-                .json(Call::to(&GET_AGENT, &[&machine]).newer())
-                .await?,
-        ),
-        AgentVerb::Dismiss { machine } => {
-            context
-                .client
-                .send(Call::to(&DISMISS_AGENT, &[&machine]).newer())
-                .await?;
-            if let Some(job) = context
-                .client
-                .ask(Call::to(&GET_AGENT, &[&machine]))
-                .await?
-                .job
-            {
-                eprintln!(
-                    "muster: warning: {machine} is in job {job}, which now gets no result from it; see `muster jobs get {job}`"
-                );
-            }
-            context
-                .printer
-                .done(&format!("the agent of {machine} is dismissed"))
+        AgentVerb::Get(machines) => {
+            let agent = async |machine: &str| {
+                Ok(context
+                    .client
+                    .json(Call::to(&GET_AGENT, &[machine]).newer())
+                    .await?)
+            };
+            each::show(context, &machines, agent, |agent| {
+                context.printer.object(agent)
+            })
+            .await
+        }
+        AgentVerb::Dismiss { machines, yes } => {
+            dismiss(context, &machines.narrowed(AGENT), yes).await
         }
     }
+}
+
+async fn dismiss(context: &Context, machines: &Machines, yes: bool) -> Result<(), Error> {
+    let many = Many::machines(
+        machines,
+        "dismiss the agent of",
+        Consent {
+            yes,
+            ..Consent::default()
+        },
+    );
+    let mut names = many.keys(context).await?;
+    many.ask(&mut names, Vec::new())?;
+    for machine in &names {
+        context
+            .client
+            .send(Call::to(&DISMISS_AGENT, &[machine]).newer())
+            .await?;
+        if let Some(job) = context
+            .client
+            .ask(Call::to(&GET_AGENT, &[machine]))
+            .await?
+            .job
+        {
+            eprintln!(
+                "muster: warning: {machine} is in job {job}, which now gets no result from it; see `muster jobs get {job}`"
+            );
+        }
+        context
+            .printer
+            .done(&format!("the agent of {machine} is dismissed"))?;
+    }
+    Ok(())
 }
 
 async fn list(context: &Context, selector: &Selector) -> Result<(), Error> {

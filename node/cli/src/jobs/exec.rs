@@ -16,11 +16,11 @@ use muster_types::jobs::{
 use muster_types::values::to_json;
 use serde::Serialize;
 
-use super::run::{Machines, ORDER_WAIT, show_plan, warn};
+use super::run::{ORDER_WAIT, show_plan, warn};
 use super::skipped::{self, SkipFlag};
 use super::{counts, get, is_open, machines};
 use crate::duration::{Timeout, duration};
-use crate::resource::{Mode, until};
+use crate::resource::{Machines, Mode, until};
 use crate::{Context, Error, compat, confirm};
 
 /// After so many looks, a second apart, at a job in which nothing has changed, an agent that has not come is given up.
@@ -84,7 +84,7 @@ type GivenUp = BTreeMap<String, String>;
 
 pub async fn run(context: &Context, options: ExecOptions) -> Result<(), Error> {
     let secs = options.timeout.0.map(|it| it.as_millis().div_ceil(1000));
-    let (targets, skip) = options.machines.find(context).await?;
+    let (targets, skip) = options.machines.for_job(context).await?;
     let order = NewCommand {
         command: options.words,
         machines: targets,
@@ -125,7 +125,7 @@ pub async fn run(context: &Context, options: ExecOptions) -> Result<(), Error> {
 
 /// Waits until the job has ended. Takes the machines out of it that would keep it open.
 async fn follow(context: &Context, id: u64, timeout: Timeout) -> Result<GivenUp, Error> {
-    let bar = indicatif::ProgressBar::new_spinner();
+    let bar = crate::progress::with_bar(indicatif::ProgressBar::new_spinner());
     let given_up = RefCell::new(GivenUp::new());
     let last_counts = RefCell::new(BTreeMap::new());
     let idle_looks = Cell::new(0);

@@ -38,6 +38,7 @@ pub async fn run(
         exit_status,
     }: LogOptions,
 ) -> Result<(), Error> {
+    crate::progress::turn_off();
     let (id, printed) = (get(context, &job).await?.id, RefCell::new(Printed::new()));
     let filter = machine.as_deref().map(|it| ("machine", it));
     let job = until(&format!("see `muster jobs logs {id}`"), async || {

@@ -9,24 +9,25 @@ use muster_client::{Call, Error as ClientError};
 use muster_content::Catalog;
 use muster_model::ObjectKind;
 use muster_types::ProblemReason;
-use muster_types::fields::{MAINTENANCE, STATUS};
 use muster_types::jobs::{Job, NewJob, ORDER_JOB};
-use muster_types::lifecycle::asks_for;
 use muster_types::values::to_json;
 
 use super::params::Params;
 use super::skipped::{self, SkipFlag};
 use super::{step_name, steps, wait};
+use crate::consent::{Consent, Review};
 use crate::duration::duration;
-use crate::requests::pages;
-use crate::resource::{Mode, Selector, plan, search};
+use crate::resource::{Machines, Mode, plan};
 use crate::{Context, Error, compat, confirm, content};
 
 /// How long a node may take to try the scripts of an order.
 pub const ORDER_WAIT: Duration = Duration::from_secs(60);
 
+const YES_HELP: &str = "Do not ask before steps that destroy data or take machines out of service. Without a terminal, only steps that destroy data need this";
+
 /// What `run` takes.
 #[derive(Debug, Args)]
+#[command(mut_arg("yes", |flag| flag.help(YES_HELP)))]
 pub struct RunOptions {
     /// The name of a task or a workflow.
     #[arg(value_name = "TASK|WORKFLOW")]
@@ -52,74 +53,12 @@ pub struct RunOptions {
     /// Give up waiting after this time, such as 2h. The job goes on, and the exit code is 7.
     #[arg(long, value_name = "TIME", value_parser = duration, requires = "wait")]
     wait_timeout: Option<Duration>,
-    /// Do not ask before steps that destroy data or take machines out of service. Without a terminal, only steps that
-    /// destroy data need this.
-    #[arg(short, long)]
-    yes: bool,
     #[command(flatten)]
-    mode: Mode,
-}
-
-/// The machines of a request.
-#[derive(Debug, Args)]
-pub struct Machines {
-    /// Names, UUIDs, MACs or IP addresses of the machines. Or choose them with --label or --where.
-    #[arg(
-        value_name = "MACHINE",
-        required_unless_present = "selector",
-        conflicts_with = "selector"
-    )]
-    machines: Vec<String>,
-    #[command(flatten)]
-    selector: Selector,
-}
-
-impl Machines {
-    /// Those that were named, or those that match now. Then those of them that the selector skips for maintenance.
-    pub async fn find(self, context: &Context) -> Result<(Vec<String>, Vec<String>), Error> {
-        let Some(condition) = self.selector.condition()? else {
-            return Ok((self.machines, Vec::new()));
-        };
-        let found = matching_names(context, &condition).await?;
-        if found.is_empty() {
-            return Err(Error::NotFound(
-                "no machine matches; nothing was done".to_owned(),
-            ));
-        }
-        if asks_for(MAINTENANCE, &condition) {
-            return Ok((found, Vec::new()));
-        }
-        let in_maintenance = match matching_names(context, &format!("{STATUS}={MAINTENANCE}")).await
-        {
-            // Nodes up to 0.6.0 do not know the field, and a role may hide it.
-            Err(Error::Api(ClientError::Problem {
-                status: 400 | 403 | 422,
-                ..
-            })) => BTreeSet::new(),
-            names => BTreeSet::from_iter(names?),
-        };
-        let skip = found
-            .iter()
-            .filter(|name| in_maintenance.contains(*name))
-            .cloned()
-            .collect();
-        Ok((found, skip))
-    }
-}
-
-async fn matching_names(context: &Context, condition: &str) -> Result<Vec<String>, Error> {
-    let found = pages(
-        context,
-        search("machines", Some(condition)).query("fields", "name"),
-        None,
-    )
-    .await?;
-    let names = found.iter().filter_map(|machine| machine["name"].as_str());
-    Ok(names.map(str::to_owned).collect())
+    consent: Consent,
 }
 
 pub async fn run(context: &Context, options: RunOptions) -> Result<(), Error> {
-    let (machines, skip) = options.machines.find(context).await?;
+    let (machines, skip) = options.machines.for_job(context).await?;
     let mut order = NewJob {
         run: options.name,
         machines,
@@ -131,17 +70,17 @@ pub async fn run(context: &Context, options: RunOptions) -> Result<(), Error> {
         disks: BTreeMap::new(),
         skip_unavailable: options.skip.skip_unavailable,
     };
-    let planned = plan(context, &order, options.mode).await?;
+    let planned = plan(context, &order, options.consent.mode).await?;
     warn(&planned);
-    if options.mode.dry_run {
-        return show_plan(context, &planned, options.mode, options.skip);
+    if options.consent.mode.dry_run {
+        return show_plan(context, &planned, options.consent.mode, options.skip);
     }
     hold_to_plan(&mut order, &planned);
-    if !options.yes {
-        ask_first(&planned, &without_skipped(&order).machines)?;
-    }
+    options
+        .consent
+        .ask(&review(&planned, &without_skipped(&order).machines))?;
     let answer = match context.client.ask(call(&order)).await {
-        Err(error) if skipped::is_unknown(&error, "skip") => {
+        Err(error) if compat::lacks_field(&error, "skip") => {
             context.client.ask(call(&without_skipped(&order))).await
         }
         answer => answer,
@@ -258,30 +197,38 @@ async fn provide(
 }
 
 /// A script needs --yes to destroy data. For a reboot only a person is asked.
-fn ask_first(job: &Job, machines: &[String]) -> Result<(), Error> {
-    let destroys = job.steps.iter().any(|it| it.destroys);
-    if !(destroys || confirm::can_ask() && job.steps.iter().any(|it| it.disrupts)) {
-        return Ok(());
+fn review(job: &Job, machines: &[String]) -> Review {
+    let destroys = job.steps.iter().any(|step| step.destroys);
+    if !destroys && !job.steps.iter().any(|step| step.disrupts) {
+        return Review::default();
     }
     let effect = if destroys {
         "destroys data on"
     } else {
         "takes out of service for a time"
     };
-    eprintln!(
-        "muster: `{}` {effect}: {}",
+    let mut effects = vec![format!(
+        "`{}` {effect}: {}",
         job.name,
         confirm::some_of(machines)
-    );
-    for machine in job.preview.iter().filter(|it| !it.disks.is_empty()) {
-        eprintln!(
-            "muster: disks of {}: {}",
+    )];
+    for machine in job
+        .preview
+        .iter()
+        .filter(|machine| !machine.disks.is_empty())
+    {
+        effects.push(format!(
+            "disks of {}: {}",
             machine.machine,
             crate::terminal::one_line(&machine.disks.join(", "))
-        );
+        ));
     }
-    plan::tell(&job.plan);
-    confirm::require("Continue?")
+    Review {
+        effects,
+        plan: job.plan.clone(),
+        warnings: Vec::new(),
+        needs_yes: destroys,
+    }
 }
 
 fn preview(job: &Job) -> String {

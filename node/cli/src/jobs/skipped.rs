@@ -2,10 +2,9 @@
 
 use clap::Args;
 use muster_client::Error as ClientError;
-use muster_types::Code;
 use muster_types::jobs::{SKIP_UNAVAILABLE, SkippedMachine};
 
-use crate::{Error, confirm};
+use crate::{Error, compat, confirm};
 
 #[derive(Clone, Copy, Debug, Args)]
 pub struct SkipFlag {
@@ -39,13 +38,8 @@ pub fn verdict(flag: SkipFlag, skipped: &[SkippedMachine]) -> Result<(), Error> 
 
 /// The error of an order. A node of 0.5.0 refuses the flag as an unknown field.
 pub fn explain(error: ClientError) -> Error {
-    if is_unknown(&error, SKIP_UNAVAILABLE) {
+    if compat::lacks_field(&error, SKIP_UNAVAILABLE) {
         return ClientError::OlderNode("--skip-unavailable: the node".to_owned()).into();
     }
     error.into()
-}
-
-/// Whether a node is too old to know this field of an order.
-pub fn is_unknown(error: &ClientError, field: &str) -> bool {
-    matches!(error, ClientError::Problem { code, body, .. } if code == Code::UnknownField.word() && body["field"] == field)
 }

@@ -41,7 +41,7 @@ pub async fn until_over(
         ..job
     };
     let (bar, asked) = (
-        indicatif::ProgressBar::new_spinner(),
+        crate::progress::with_bar(indicatif::ProgressBar::new_spinner()),
         std::cell::Cell::new(0),
     );
     let goes_on = format!("the cluster goes on with job {id}; see `muster jobs get {id}`");

@@ -5,10 +5,12 @@ use std::path::PathBuf;
 use clap::{Args, Subcommand};
 use muster_client::Call;
 use muster_model::{BmcProtocol, Sha256};
+use muster_types::bulk::{BULK_PATCH, PatchAll};
 use muster_types::objects::{PATCH_OBJECT, PatchBody};
 use muster_types::power::{Cause, NewBmc, SET_BMC};
 use serde_json::json;
 
+use super::changes::Targets;
 use super::power::ASK_WAIT;
 use crate::resource::Mode;
 use crate::{Context, Error, confirm, files};
@@ -26,13 +28,8 @@ pub enum BmcVerb {
     ///
     /// The password goes only to the host key that was accepted.
     Ssh(super::bmc_ssh::SshOptions),
-    /// Forget the BMC of a machine, and its password.
-    Unset {
-        /// Name, UUID, MAC or IP address of the machine.
-        machine: String,
-        #[command(flatten)]
-        mode: Mode,
-    },
+    /// Forget the BMCs of machines, and their passwords.
+    Unset(Targets),
 }
 
 #[derive(Debug, Args)]
@@ -82,13 +79,28 @@ pub async fn run(context: &Context, verb: BmcVerb) -> Result<(), Error> {
         BmcVerb::Set(options) => set(context, options).await,
         BmcVerb::Check(options) => super::bmc_check::run(context, options).await,
         BmcVerb::Ssh(options) => super::bmc_ssh::run(context, options).await,
-        BmcVerb::Unset { machine, mode } => {
-            let call = Call::to(&PATCH_OBJECT, &["machines", &machine])
-                .body(&PatchBody(json!({"bmc": null})));
-            mode.write_briefly(context, call, &format!("{machine} has no BMC"))
-                .await
-        }
+        BmcVerb::Unset(targets) => unset(context, &targets).await,
     }
+}
+
+async fn unset(context: &Context, targets: &Targets) -> Result<(), Error> {
+    let patch = json!({"bmc": null});
+    let Some(machine) = targets.machines.only() else {
+        return targets
+            .many("forget the BMC of")
+            .run(
+                context,
+                Call::to(&BULK_PATCH, &["machines"]),
+                PatchAll { patch },
+            )
+            .await;
+    };
+    let call = Call::to(&PATCH_OBJECT, &["machines", machine]).body(&PatchBody(patch));
+    targets
+        .consent
+        .mode
+        .write_briefly(context, call, &format!("{machine} has no BMC"))
+        .await
 }
 
 async fn set(context: &Context, options: SetOptions) -> Result<(), Error> {

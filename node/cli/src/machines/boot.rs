@@ -1,5 +1,6 @@
 //! Explains what a machine boots, and gives it a bootenv, which may be one of the built-in content.
 
+use clap::Args;
 use muster_client::{Call, Error as ClientError};
 use muster_model::state::no_medium;
 use muster_model::{Bootenv, Content, Medium, ObjectKind};
@@ -7,10 +8,22 @@ use muster_types::machines::{BootQuery, EXPLAIN_BOOT, Phase};
 use muster_types::objects::{GET_OBJECT, PATCH_OBJECT, PatchBody};
 use serde_json::json;
 
+use crate::consent::Consent;
 use crate::requests::{forced, list_of, matching};
-use crate::resource::{Mode, stored};
+use crate::resource::bulk::Many;
+use crate::resource::{Machines, Mode, each, stored};
 use crate::{Context, Error, content};
 use muster_content::Catalog;
+
+/// The fields that `boot explain` shows on a terminal only with `-o wide`.
+const DETAILS: [&str; 6] = [
+    "loaders",
+    "install",
+    "kernel",
+    "initrds",
+    "files",
+    "reason_code",
+];
 
 /// Installs the built-in content that has this bootenv, if the cluster lacks the bootenv. Only then can the cluster say
 /// all that a machine still needs. A dry run returns what it would install.
@@ -116,58 +129,118 @@ pub async fn explain(context: &Context, machine: String) -> Result<(), Error> {
     {
         context.printer.object(&json!({"summary": summary}))?;
     }
+    if context.printer.is_brief()
+        && let Some(fields) = plan.as_object_mut()
+    {
+        fields.retain(|name, _| !DETAILS.contains(&name.as_str()));
+    }
     context.printer.object(&plan)
 }
 
-/// `muster machines boot`.
-pub async fn boot(
-    context: &Context,
-    machine: &str,
-    bootenv: &str,
+/// What `boot` takes.
+#[derive(Debug, Args)]
+pub struct BootOptions {
+    #[command(flatten)]
+    machines: Machines,
+    /// Boot this bootenv. It must not be one that installs.
+    #[arg(long, value_name = "NAME")]
+    bootenv: String,
+    /// Even if the templates of this bootenv do not render for a machine.
+    #[arg(long)]
     force: bool,
-    yes: bool,
-    mode: Mode,
-) -> Result<(), Error> {
-    let get = |resource, key| context.client.ask(Call::to(&GET_OBJECT, &[resource, key]));
-    let known = get("machines", machine).await?;
-    if known
-        .machine
-        .install
-        .is_some_and(|it| matches!(it.phase, Phase::Armed | Phase::Open))
-    {
-        return Err(Error::Conflict(format!(
-            "machine `{machine}` is being installed; run `muster machines cancel {machine}` first"
-        )));
+    #[command(flatten)]
+    consent: Consent,
+}
+
+/// `muster machines boot`.
+pub async fn run(context: &Context, options: &BootOptions) -> Result<(), Error> {
+    let BootOptions {
+        machines,
+        bootenv,
+        consent,
+        ..
+    } = options;
+    let names = machines.resolve(context, "machines").await?;
+    let only = match machines.only() {
+        Some(machine) => Some((machine, options.request(context, machine).await?)),
+        None => None,
+    };
+    if let Some(foreseen) = options.check_bootenv(context).await? {
+        return foreseen.print(context, &names, consent.mode);
     }
-    if !Bootenv::is_built_in(bootenv) {
+    let Some((machine, call)) = only else {
+        let verb = format!("set the bootenv {bootenv} on");
+        let spared = machines.in_maintenance(context).await?;
+        return each::write(
+            context,
+            &Many::machines(machines, &verb, *consent),
+            &spared,
+            async |machine| options.request(context, machine).await,
+        )
+        .await;
+    };
+    consent.review_write(context, call.clone(), None).await?;
+    consent
+        .mode
+        .write_briefly(
+            context,
+            call,
+            &format!("{machine} boots {bootenv} from its next start on"),
+        )
+        .await
+}
+
+impl BootOptions {
+    async fn request(&self, context: &Context, machine: &str) -> Result<Call, Error> {
+        let known = context
+            .client
+            .ask(Call::to(&GET_OBJECT, &["machines", machine]))
+            .await?;
+        if known
+            .machine
+            .install
+            .is_some_and(|install| matches!(install.phase, Phase::Armed | Phase::Open))
+        {
+            return Err(Error::Conflict(format!(
+                "machine `{machine}` is being installed; run `muster machines cancel {machine}` first"
+            )));
+        }
+        let call = Call::to(&PATCH_OBJECT, &["machines", machine])
+            .body(&PatchBody(json!({"bootenv": self.bootenv})));
+        Ok(matching(forced(call, self.force), Some(known.stored.revision)).cast())
+    }
+
+    /// Refuses a bootenv that installs or cannot boot. See [`provide`] for the result.
+    async fn check_bootenv(&self, context: &Context) -> Result<Option<Foreseen>, Error> {
+        let (machine, bootenv) = (self.machines.only().unwrap_or("MACHINE"), &self.bootenv);
+        if Bootenv::is_built_in(bootenv) {
+            return Ok(None);
+        }
         let overwrites = || {
             Error::Usage(format!(
                 "bootenv `{bootenv}` overwrites disks; run `muster machines install {machine} --bootenv {bootenv}`"
             ))
         };
-        if let Some(foreseen) = provide(context, bootenv, mode).await? {
+        if let Some(foreseen) = provide(context, bootenv, self.consent.mode).await? {
             if foreseen.bootenv.installs {
                 return Err(overwrites());
             }
             foreseen.check_medium(context).await?;
-            return foreseen.print(context, &[machine.to_owned()], mode);
+            return Ok(Some(foreseen));
         }
-        let wanted = get("bootenvs", bootenv).await?;
+        let wanted = context
+            .client
+            .ask(Call::to(&GET_OBJECT, &["bootenvs", bootenv]))
+            .await?;
         if wanted.fields.get("installs") == Some(&true.into()) {
             return Err(overwrites());
         }
-        if let Some(problem) = wanted.usable.problems.into_iter().flatten().next() {
-            return Err(Error::Failed(problem));
-        }
+        wanted
+            .usable
+            .problems
+            .into_iter()
+            .flatten()
+            .next()
+            .map_or(Ok(None), |problem| Err(Error::Failed(problem)))
     }
-    let call = Call::to(&PATCH_OBJECT, &["machines", machine])
-        .body(&PatchBody(json!({"bootenv": bootenv})));
-    let call = matching(forced(call, force), Some(known.stored.revision));
-    mode.confirm_use(context, call.clone(), yes).await?;
-    mode.write_briefly(
-        context,
-        call,
-        &format!("{machine} boots {bootenv} from its next start on"),
-    )
-    .await
 }

@@ -8,10 +8,11 @@ use muster_client::Call;
 use muster_types::claims::{ClaimExtension, ClaimTransfer, EXTEND_CLAIM, TRANSFER_CLAIMS};
 
 use super::{claim, pools};
+use crate::consent::{Consent, Review};
 use crate::duration::duration;
 use crate::requests::warn;
 use crate::resource::Mode;
-use crate::{Context, Error, confirm};
+use crate::{Context, Error};
 
 /// What `extend` takes.
 #[derive(Debug, Args)]
@@ -44,11 +45,8 @@ pub struct TransferOptions {
     /// Use the public SSH keys in this file for later installs, instead of the claim's. Repeat the flag for several.
     #[arg(long = "ssh-key-file", value_name = "FILE")]
     ssh_key_files: Vec<PathBuf>,
-    /// Do not ask first.
-    #[arg(short, long)]
-    yes: bool,
     #[command(flatten)]
-    mode: Mode,
+    consent: Consent,
 }
 
 pub async fn extend(context: &Context, options: ExtendOptions) -> Result<(), Error> {
@@ -72,11 +70,19 @@ pub async fn transfer(context: &Context, options: TransferOptions) -> Result<(),
         ssh_keys: claim::keys_in(&options.ssh_key_files)?,
     };
     let call = Call::to(&TRANSFER_CLAIMS, &[]).body(&transfer).newer();
-    if !options.yes && !options.mode.dry_run && confirm::can_ask() {
-        warn(&context.client.ask(call.clone().dry_run()).await?.warnings);
-        confirm::require("Continue?")?;
-    }
-    let (transferred, answer) = context.client.ask_with_json(options.mode.of(call)).await?;
+    let effect = format!(
+        "this will give the claims of {} to {}",
+        transfer.holder, transfer.user
+    );
+    options
+        .consent
+        .review(context, call.clone().dry_run(), |foreseen| Review {
+            warnings: foreseen.warnings.clone(),
+            ..Review::of(effect)
+        })
+        .await?;
+    let mode = options.consent.mode;
+    let (transferred, answer) = context.client.ask_with_json(mode.of(call)).await?;
     warn(&transferred.warnings);
-    pools::print(context, answer, options.mode)
+    pools::print(context, answer, mode)
 }

@@ -89,6 +89,7 @@ async fn read(
 }
 
 pub async fn run(context: &Context, options: ConsoleOptions) -> Result<(), Error> {
+    crate::progress::turn_off();
     let machine = options.machine.as_str();
     if options.log || options.screen {
         let query = ConsoleQuery {
@@ -172,8 +173,8 @@ fn print(context: &Context, console: &SerialConsole) -> Result<(), Error> {
     context.printer.text(&(text + "\n"))
 }
 
-/// `muster machines report`. After a failed install it also prints the last screen, even if there is no report.
-pub async fn report(context: &Context, machine: &str) -> Result<(), Error> {
+/// The last report of a machine. After a failed install this prints the last screen, even if there is no report.
+pub async fn report(context: &Context, machine: &str) -> Result<serde_json::Value, Error> {
     if !context.printer.for_programs()
         && let Ok(install) = context
             .client
@@ -191,5 +192,5 @@ pub async fn report(context: &Context, machine: &str) -> Result<(), Error> {
     let report = context
         .client
         .json(Call::to(&GET_REPORT, &[machine]).newer());
-    context.printer.object(&report.await?)
+    Ok(report.await?)
 }

@@ -1,6 +1,7 @@
 //! The commands for discovered machines, and for the hardware of all.
 
 mod marks;
+mod unknown;
 
 use clap::Subcommand;
 use muster_client::{Call, Error as ClientError};
@@ -11,15 +12,18 @@ use muster_types::discovery::{
     IGNORE_DISCOVERED, Inventory, LIST_DISCOVERED,
 };
 use muster_types::values::to_json;
+use serde_json::Value;
 
-use crate::output::{aligned, shown, table, with_header};
+use crate::output::{aligned, counted, shown, table};
 use crate::requests::{Sent, pages, read};
-use crate::resource::Mode;
+use crate::resource::{Machines, Mode, each};
 use crate::{Context, Error};
 
 /// What can be done with machines that nobody knows.
 #[derive(Debug, Subcommand)]
 pub enum DiscoveryVerb {
+    /// List the unknown MACs that have recently asked to boot.
+    Unknown,
     /// List the machines that were discovered and not accepted, each with why it waits.
     Discovered,
     /// Make a discovered machine a known one. It goes on waiting until you install it.
@@ -35,20 +39,10 @@ pub enum DiscoveryVerb {
         #[command(flatten)]
         mode: Mode,
     },
-    /// Leave a discovered machine alone: it boots its disk from now on.
-    Ignore {
-        /// MAC, serial, IP address or suggested name of the discovered machine.
-        machine: String,
-        #[command(flatten)]
-        mode: Mode,
-    },
-    /// Take a discovered or ignored machine off the list. It comes back when it next reports.
-    Forget {
-        /// MAC, serial, IP address or suggested name of the discovered machine.
-        machine: String,
-        #[command(flatten)]
-        mode: Mode,
-    },
+    /// Leave discovered machines alone: they boot their disks from now on.
+    Ignore(DiscoveredMachines),
+    /// Take discovered or ignored machines off the list, until they next report.
+    Forget(DiscoveredMachines),
     /// Count the MACs and serials that machines once had, by machine and by the user who removed them.
     Marks,
     /// Forget MACs and serials that machines once had, to make room in the budget `marks`.
@@ -57,16 +51,48 @@ pub enum DiscoveryVerb {
     ForgetMarks(marks::ForgetOptions),
     /// Print what a known or discovered machine is made of, and what has changed.
     Hardware {
-        /// Name, UUID, MAC or IP address of the machine.
-        machine: String,
+        #[command(flatten)]
+        machines: Machines,
         /// Print only the changes since this time, as in `7d` or `2026-03-01`.
         #[arg(long, value_name = "TIME", value_parser = crate::moment::parse)]
         since: Option<String>,
     },
 }
 
+/// Discovered machines have no labels, so they are always named.
+#[derive(Debug, clap::Args)]
+pub struct DiscoveredMachines {
+    /// MACs, serials, IP addresses or suggested names of the discovered machines.
+    #[arg(value_name = "MACHINE", required = true)]
+    keys: Vec<String>,
+    #[command(flatten)]
+    mode: Mode,
+}
+
+impl DiscoveredMachines {
+    /// `done` follows the key in the answer for one machine.
+    async fn write(
+        &self,
+        context: &Context,
+        call: impl Fn(&str) -> Call,
+        done: &str,
+    ) -> Result<(), Error> {
+        match self.keys.as_slice() {
+            [key] => {
+                self.mode
+                    .write(context, call(key), &format!("{key} {done}"))
+                    .await
+            }
+            keys => each::send(context, keys, self.mode, &async |key: &str| Ok(call(key)))
+                .await?
+                .report(context, self.mode),
+        }
+    }
+}
+
 pub async fn run(context: &Context, verb: DiscoveryVerb) -> Result<(), Error> {
     match verb {
+        DiscoveryVerb::Unknown => unknown::list(context).await,
         DiscoveryVerb::Discovered => list(context).await,
         DiscoveryVerb::Accept {
             machine,
@@ -87,36 +113,32 @@ pub async fn run(context: &Context, verb: DiscoveryVerb) -> Result<(), Error> {
                 accepted.macs.join(", ")
             ))
         }
-        DiscoveryVerb::Ignore { machine, mode } => {
-            let call = Call::to(&IGNORE_DISCOVERED, &[&machine])
-                .body(&Nothing {})
-                .newer();
-            mode.write(
-                context,
-                call,
-                &format!("{machine} is ignored, and boots its disk"),
-            )
-            .await
+        DiscoveryVerb::Ignore(machines) => {
+            let call = |key: &str| {
+                Call::to(&IGNORE_DISCOVERED, &[key])
+                    .body(&Nothing {})
+                    .newer()
+                    .cast()
+            };
+            machines
+                .write(context, call, "is ignored, and boots its disk")
+                .await
         }
-        DiscoveryVerb::Forget { machine, mode } => {
-            mode.write(
-                context,
-                Call::to(&FORGET_DISCOVERED, &[&machine]).newer(),
-                &format!("{machine} is forgotten"),
-            )
-            .await
+        DiscoveryVerb::Forget(machines) => {
+            let call = |key: &str| Call::to(&FORGET_DISCOVERED, &[key]).newer().cast();
+            machines.write(context, call, "is forgotten").await
         }
         DiscoveryVerb::Marks => marks::count(context).await,
         DiscoveryVerb::ForgetMarks(options) => marks::forget(context, options).await,
-        DiscoveryVerb::Hardware { machine, since } => {
-            hardware(context, &machine, since.as_deref()).await
+        DiscoveryVerb::Hardware { machines, since } => {
+            hardware(context, &machines, since.as_deref()).await
         }
     }
 }
 
 async fn list(context: &Context) -> Result<(), Error> {
     let items = pages(context, Call::to(&LIST_DISCOVERED, &[]).newer(), None).await?;
-    if context.printer.for_programs() || context.printer.is_sheet() {
+    if !context.printer.is_table() {
         return context.printer.list(
             items,
             &[
@@ -131,28 +153,38 @@ async fn list(context: &Context) -> Result<(), Error> {
         );
     }
     let rows = Sent::<Discovered>::all(items)?.into_iter().map(|it| {
-        let hardware = &it.hardware;
-        let model = format!("{} {}", hardware.vendor, hardware.model);
-        let size = format!(
-            "{} cores, {} GiB, {} disks",
-            hardware.cores,
-            hardware.memory_gb,
-            hardware.disks.len()
-        );
         vec![
             it.mac.clone(),
             it.name.clone(),
             it.address6.as_ref().unwrap_or(&it.address).clone(),
-            shown("", &model.trim()),
-            size,
+            shown("", &model(&it.hardware)),
+            size(&it.hardware),
             it.why.clone(),
         ]
     });
     let header = ["MAC", "NAME", "ADDRESS", "MODEL", "SIZE", "WHY IT WAITS"];
-    context.printer.text(&with_header(&header, rows))
+    context.printer.table(header, rows)?;
+    unknown::mention(context).await;
+    Ok(())
 }
 
-async fn hardware(context: &Context, machine: &str, since: Option<&str>) -> Result<(), Error> {
+pub fn model(hardware: &Hardware) -> String {
+    format!("{} {}", hardware.vendor, hardware.model)
+        .trim()
+        .to_owned()
+}
+
+pub fn size(hardware: &Hardware) -> String {
+    format!(
+        "{}, {} GiB, {}",
+        counted(hardware.cores as usize, "core"),
+        hardware.memory_gb,
+        counted(hardware.disks.len(), "disk")
+    )
+}
+
+/// The hardware of a known or a discovered machine.
+async fn inventory(context: &Context, machine: &str) -> Result<Value, Error> {
     let json = match context
         .client
         .json(Call::to(&GET_HARDWARE, &[machine]).newer())
@@ -172,23 +204,42 @@ async fn hardware(context: &Context, machine: &str, since: Option<&str>) -> Resu
         }
         answer => answer?,
     };
-    let mut inventory: Inventory = read(&json)?;
+    Ok(json)
+}
+
+async fn hardware(
+    context: &Context,
+    machines: &Machines,
+    since: Option<&str>,
+) -> Result<(), Error> {
     let columns = ["at", "change", "part", "id", "about"];
     if let Some(since) = since {
         let time = |text: &str| text.parse::<jiff::Timestamp>().ok();
-        inventory.changes.retain(|it| time(&it.at.0) >= time(since));
-        return context
-            .printer
-            .list(inventory.changes.iter().map(to_json).collect(), &columns);
+        let changes = async |machine: &str| {
+            let Inventory { changes, .. } = read(&inventory(context, machine).await?)?;
+            Ok(changes
+                .iter()
+                .filter(|change| time(&change.at.0) >= time(since))
+                .map(to_json)
+                .collect())
+        };
+        return each::list(context, machines, &columns, changes).await;
     }
-    if context.printer.for_programs() {
-        return context.printer.object(&json);
-    }
-    let mut text = summary(&inventory.hardware, &shown("seen_at", &inventory.seen_at));
-    if !inventory.changes.is_empty() {
-        text += &format!("\n{}", table(&inventory.changes, &columns));
-    }
-    context.printer.text(&text)
+    let show = |json: &Value| {
+        let inventory: Inventory = read(json)?;
+        let mut text = summary(&inventory.hardware, &shown("seen_at", &inventory.seen_at));
+        if !inventory.changes.is_empty() {
+            text += &format!("\n{}", table(&inventory.changes, &columns));
+        }
+        context.printer.text(&text)
+    };
+    each::show(
+        context,
+        machines,
+        async |machine| inventory(context, machine).await,
+        show,
+    )
+    .await
 }
 
 fn summary(hardware: &Hardware, seen: &str) -> String {
@@ -198,7 +249,7 @@ fn summary(hardware: &Hardware, seen: &str) -> String {
         ""
     };
     let facts = [
-        ("model", format!("{} {}", hardware.vendor, hardware.model)),
+        ("model", model(hardware)),
         ("serial", hardware.serial.clone()),
         ("UUID", hardware.uuid.clone()),
         (

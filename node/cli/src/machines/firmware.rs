@@ -30,7 +30,7 @@ pub async fn run(context: &Context, verb: FirmwareVerb) -> Result<(), Error> {
 async fn list(context: &Context, selection: &BmcSelection) -> Result<(), Error> {
     let call = |machine: &str| Call::to(&GET_MACHINE_FIRMWARE, &[machine]).with(&selection.query());
     let answers = selection.ask(context, FIRMWARE, call).await?;
-    if selection.machines.is_empty() || context.printer.for_programs() {
+    if selection.chosen.machines.keys.is_empty() || context.printer.for_programs() {
         context.printer.list(
             answers.clone(),
             &["machine", "model", "bios", "bmc", "problem"],

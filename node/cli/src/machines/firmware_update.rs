@@ -6,7 +6,7 @@ use muster_model::FirmwareUpdate;
 use muster_types::bulk::{BULK_FIRMWARE_MACHINES, FirmwareAll};
 use muster_types::power::UPDATE_FIRMWARE;
 
-use super::power::Targets;
+use super::power::PowerTargets;
 use crate::{Context, Error};
 
 /// What `firmware update` takes.
@@ -22,7 +22,7 @@ pub struct UpdateOptions {
     #[arg(long, value_name = "VERSION")]
     to: String,
     #[command(flatten)]
-    targets: Targets,
+    targets: PowerTargets,
 }
 
 pub async fn run(context: &Context, options: UpdateOptions) -> Result<(), Error> {

@@ -11,11 +11,11 @@ use muster_types::power::PowerQuery;
 use muster_types::values::to_json;
 use serde_json::{Value, json};
 
-use super::power::NONE_SELECTED;
+use super::power::{NONE_SELECTED, with_bmc};
 use crate::requests::pages;
 use crate::resource::list::search;
-use crate::resource::select::Selector;
 use crate::resource::write::Mode;
+use crate::resource::{Machines, MachinesOrAll, each};
 use crate::{Context, Error};
 
 /// How long a node may take to log in to a BMC, read a long list and log out.
@@ -27,11 +27,8 @@ const AT_ONCE: usize = 32;
 /// The machines whose BMCs are asked.
 #[derive(Debug, Args)]
 pub struct BmcSelection {
-    /// Names, UUIDs, MACs or IP addresses of the machines [default: all that have a BMC].
-    #[arg(value_name = "MACHINE", conflicts_with = "selector")]
-    pub machines: Vec<String>,
     #[command(flatten)]
-    selector: Selector,
+    pub chosen: MachinesOrAll,
     /// Ask no BMC, and show what each reported last.
     #[arg(long)]
     cached: bool,
@@ -48,8 +45,8 @@ pub struct HealthOptions {
 
 #[derive(Debug, Args)]
 pub struct LocateOptions {
-    /// Name, UUID, MAC or IP address of the machine.
-    machine: String,
+    #[command(flatten)]
+    machines: Machines,
     /// Turn the LED off.
     #[arg(long)]
     off: bool,
@@ -71,7 +68,7 @@ impl BmcSelection {
         field: &str,
         call: impl Fn(&str) -> Call<A, B, Q>,
     ) -> Result<Vec<Value>, Error> {
-        let mut names = self.machines.clone();
+        let mut names = self.chosen.machines.keys.clone();
         if names.is_empty() {
             let stored = self.stored(context, field).await?;
             if self.cached {
@@ -100,11 +97,14 @@ impl BmcSelection {
     }
 
     async fn stored(&self, context: &Context, field: &str) -> Result<Vec<Value>, Error> {
-        let condition = match self.selector.condition()? {
-            Some(condition) => format!("{field} and ({condition})"),
-            None => field.to_owned(),
-        };
-        let call = search("machines", Some(&condition)).query("fields", field);
+        let condition = self
+            .chosen
+            .machines
+            .clone()
+            .narrowed(field)
+            .selector
+            .condition()?;
+        let call = search("machines", condition.as_deref()).query("fields", field);
         let found = pages(context, call, None).await?;
         if found.is_empty() {
             eprintln!("muster: {NONE_SELECTED}");
@@ -149,7 +149,7 @@ pub async fn run(context: &Context, options: HealthOptions) -> Result<(), Error>
     if events {
         let call = |machine: &str| Call::to(&GET_BMC_EVENTS, &[machine]);
         let logs = selection.ask(context, HEALTH, call).await?;
-        context.printer.list_with_message(
+        context.printer.list(
             rows_of(&logs, "events"),
             &["machine", "at", "severity", "message"],
         )?;
@@ -165,12 +165,26 @@ pub async fn run(context: &Context, options: HealthOptions) -> Result<(), Error>
 }
 
 pub async fn locate(context: &Context, options: LocateOptions) -> Result<(), Error> {
-    let LocateOptions { machine, off, mode } = options;
-    let call = Call::to(&LOCATE_MACHINE, &[&machine])
-        .body(&LocatorChange { lit: !off })
-        .newer()
-        .patience(WAIT);
-    let locator = context.client.ask(mode.of(call)).await?;
+    let LocateOptions {
+        machines,
+        off,
+        mode,
+    } = options;
+    let call = |machine: &str| {
+        Call::to(&LOCATE_MACHINE, &[machine])
+            .body(&LocatorChange { lit: !off })
+            .newer()
+            .patience(WAIT)
+    };
+    let Some(machine) = machines.only() else {
+        let names = with_bmc(context, machines).await?;
+        return each::send(context, &names, mode, &async |machine: &str| {
+            Ok(call(machine).cast())
+        })
+        .await?
+        .report(context, mode);
+    };
+    let locator = context.client.ask(mode.of(call(machine))).await?;
     mode.remind();
     if context.printer.for_programs() {
         return context.printer.object(&to_json(&locator));

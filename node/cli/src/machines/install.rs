@@ -1,24 +1,42 @@
 //! `muster machines install`.
 
+mod follow;
+
+use std::collections::BTreeMap;
+
 use clap::Args;
 use muster_client::{Call, Error as ClientError};
-use muster_model::Bootenv;
-use muster_types::bulk::{BULK_INSTALL_MACHINES, InstallAll};
-use muster_types::machines::{INSTALL_MACHINE, InstallOrder};
-use muster_types::objects::GET_OBJECT;
+use muster_model::{Bootenv, Mac};
+use muster_types::bulk::{BULK_INSTALL_MACHINES, InstallAll, Outcome};
+use muster_types::machines::{INSTALL_MACHINE, Install, InstallOrder, Phase};
+use muster_types::values::to_json;
 
 use super::boot::{Foreseen, provide};
 use super::power::{self, Pace};
-use crate::requests::forced;
+use crate::consent::Consent;
+use crate::duration::Timeout;
+use crate::output::ago;
+use crate::overview::{self, Overview};
+use crate::requests::{forced, if_allowed, warn};
+use crate::resource::Machines;
 use crate::resource::bulk::Many;
-use crate::{Context, Error, media};
+use crate::resource::outcomes::Outcomes;
+use crate::{Context, Error, compat, media};
+use follow::FollowedInstall;
 
 /// What `install` takes.
 #[derive(Debug, Args)]
 pub struct InstallOptions {
-    /// Name, UUID, MAC or IP address of the machine.
-    #[arg(required_unless_present = "selector", conflicts_with = "selector")]
-    machine: Option<String>,
+    #[command(flatten)]
+    machines: Machines,
+    /// Add the machine with this MAC, unless it exists. Repeat the flag for further NICs.
+    #[arg(
+        long = "mac",
+        value_name = "MAC",
+        value_delimiter = ',',
+        conflicts_with = "selector"
+    )]
+    macs: Vec<Mac>,
     /// Install the machine with this bootenv.
     #[arg(long, value_name = "NAME")]
     bootenv: String,
@@ -28,136 +46,299 @@ pub struct InstallOptions {
     /// As --power, but boot an iPXE ISO from the BMC's virtual drive. For networks without PXE.
     #[arg(long)]
     virtual_media: bool,
+    /// Show each step until the installs have ended, or until --timeout. The command fails if one does.
+    #[arg(long, conflicts_with = "no_wait")]
+    wait: bool,
     /// Allow this many boots for the install [default: the setting `install_attempts`].
     #[arg(long, value_name = "N")]
     attempts: Option<u32>,
     /// Request the install even if the machine cannot boot the bootenv as it is now.
     #[arg(long)]
     force: bool,
-    /// With -l or --where: also install machines that this bootenv has installed already.
+    /// With several machines: also install those that this bootenv has installed already.
     #[arg(long)]
     reinstall: bool,
     #[command(flatten)]
     pace: Pace,
     #[command(flatten)]
-    many: Many,
+    consent: Consent,
+    #[command(flatten)]
+    timeout: Timeout,
 }
 
-pub async fn run(context: &Context, options: InstallOptions) -> Result<(), Error> {
-    let InstallOptions {
-        machine,
-        bootenv,
-        power,
-        virtual_media,
-        attempts,
-        force,
-        reinstall,
-        pace,
-        many,
-    } = options;
-    let power = power || virtual_media;
-    let installs_nothing = || {
-        let machine = machine.as_deref().unwrap_or("MACHINE");
+pub async fn run(context: &Context, mut options: InstallOptions) -> Result<(), Error> {
+    let mode = options.consent.mode;
+    options.power |= options.virtual_media;
+    options.wait &= !mode.dry_run;
+    if Bootenv::is_built_in(&options.bootenv) {
+        return Err(Error::NotFound(options.installs_nothing()));
+    }
+    options.check_names(context).await?;
+    if let Some(foreseen) = provide(context, &options.bootenv, mode).await? {
+        return options.foresee(context, &foreseen).await;
+    }
+    media::before_install(context, &options.bootenv, mode).await?;
+    let result = match options.machines.only() {
+        Some(machine) if options.wait => options.install_one_and_wait(context, machine).await,
+        Some(machine) => options.install_one(context, machine).await,
+        None => options.install_many(context).await,
+    };
+    result.map_err(|error| match error {
+        Error::Api(error) if compat::lacks_field(&error, "macs") => {
+            ClientError::OlderNode("--mac: the node".to_owned()).into()
+        }
+        error => error,
+    })
+}
+
+impl InstallOptions {
+    fn installs_nothing(&self) -> String {
+        let (machine, bootenv) = (self.machines.only().unwrap_or("MACHINE"), &self.bootenv);
         format!(
             "`{bootenv}` installs nothing; run `muster machines boot {machine} --bootenv {bootenv}`"
         )
-    };
-    if Bootenv::is_built_in(&bootenv) {
-        return Err(Error::NotFound(installs_nothing()));
     }
-    if let Some(foreseen) = provide(context, &bootenv, many.mode).await? {
-        if !foreseen.bootenv.installs {
-            return Err(Error::Failed(installs_nothing()));
+
+    /// A mistyped name must not install content packs.
+    async fn check_names(&self, context: &Context) -> Result<(), Error> {
+        if !self.macs.is_empty() {
+            let for_one = || {
+                Error::Usage(
+                    "--mac adds one machine; for several, run `muster machines import FILE` first"
+                        .to_owned(),
+                )
+            };
+            return self.machines.only().map(drop).ok_or_else(for_one);
         }
-        return foresee(context, &foreseen, machine, force, &many).await;
+        if self.machines.keys.is_empty() {
+            return Ok(());
+        }
+        match if_allowed(self.machines.resolve(context, "machines").await) {
+            Err(error @ Error::Api(ClientError::Problem { status: 404, .. }))
+                if self.machines.only().is_some() =>
+            {
+                Err(Error::NotFound(format!(
+                    "{error}\nmuster: to add it as a new machine, give --mac MAC"
+                )))
+            }
+            found => found.map(drop),
+        }
     }
-    media::before_install(context, &bootenv, many.mode).await?;
-    let waits = power && !pace.no_wait && !many.mode.dry_run;
-    let Some(machine) = machine else {
-        let batch = power.then(|| uuid::Uuid::new_v4().to_string());
+
+    fn request(&self, machine: &str) -> Call<Install, InstallOrder> {
+        let order = InstallOrder {
+            bootenv: self.bootenv.clone(),
+            attempts: self.attempts,
+            power: self.power,
+            virtual_media: self.virtual_media,
+            macs: self.macs.clone(),
+        };
+        forced(
+            Call::to(&INSTALL_MACHINE, &[machine]).body(&order),
+            self.force,
+        )
+    }
+
+    /// Asks if the install erases an OS, or cuts the power of a running machine.
+    async fn ask(&self, context: &Context, machine: &str) -> Result<(), Error> {
+        let mut effect = None;
+        if self.power && self.consent.asks() {
+            effect = power::effect_of_cut(context, machine).await?;
+        }
+        self.consent
+            .review_write(context, self.request(machine), effect)
+            .await
+    }
+
+    fn requested(&self, machine: &str) -> String {
+        let when = if self.power {
+            "now"
+        } else {
+            "at its next network boot"
+        };
+        format!(
+            "{machine}: install of {} requested; it starts {when}",
+            self.bootenv
+        )
+    }
+
+    fn waits_for_power(&self) -> bool {
+        self.power && !self.wait && !self.pace.no_wait && !self.consent.mode.dry_run
+    }
+
+    async fn install_one(&self, context: &Context, machine: &str) -> Result<(), Error> {
+        self.ask(context, machine).await?;
+        self.consent
+            .mode
+            .write(context, self.request(machine), &self.requested(machine))
+            .await?;
+        if self.waits_for_power() {
+            let stays = "the install stays pending, and begins when the machine next boots from the network";
+            let ending = power::ending(&power::wait_for(context, machine).await?);
+            eprintln!(
+                "muster: {}",
+                ending.map_err(|error| Error::PartlyDone(format!("{error}\nmuster: {stays}")))?
+            );
+        }
+        Ok(())
+    }
+
+    async fn install_one_and_wait(&self, context: &Context, machine: &str) -> Result<(), Error> {
+        let known = overview::of_key(context, machine).await.unwrap_or_default();
+        let install = if let Some(install) = self.under_way(&known) {
+            context.printer.done(&format!(
+                "{machine}: this install was requested {}",
+                ago(&install.ordered_at)
+            ))?;
+            install.clone()
+        } else {
+            self.ask(context, machine).await?;
+            let install = context.client.ask(self.request(machine)).await?;
+            warn(&install.warnings);
+            context.printer.done(&self.requested(machine))?;
+            install
+        };
+        let ended = self.follow(context, vec![install]).await?;
+        if let Some(followed) = ended.first().filter(|_| context.printer.for_programs()) {
+            context.printer.object(&to_json(&followed.install))?;
+        }
+        follow::conclude(context, &ended).await
+    }
+
+    /// The install of a machine, if all that this command asks for is requested. So an interrupted wait can go on.
+    fn under_way<'a>(&self, machine: &'a Overview) -> Option<&'a Install> {
+        let install = machine.install.as_ref().filter(|install| {
+            install.ended_at.is_none()
+                && install.bootenv == self.bootenv
+                && install.suspended != Some(true)
+        })?;
+        let action = machine
+            .power
+            .as_ref()
+            .and_then(|power| power.order.as_ref());
+        let is_started =
+            install.phase == Phase::Open || action.is_some_and(|action| action.id >= install.order);
+        let has_macs = self
+            .macs
+            .iter()
+            .all(|mac| machine.macs.contains(&mac.to_string()));
+        (has_macs && (is_started || !self.power)).then_some(install)
+    }
+
+    async fn follow(
+        &self,
+        context: &Context,
+        installs: Vec<Install>,
+    ) -> Result<Vec<FollowedInstall>, Error> {
+        self.timeout
+            .limit(follow::until_ended(context, installs), follow::GOES_ON)
+            .await
+    }
+
+    async fn install_many(&self, context: &Context) -> Result<(), Error> {
+        let batch = self.power.then(|| uuid::Uuid::new_v4().to_string());
         let order = InstallAll {
-            bootenv,
-            attempts,
-            reinstall,
-            power,
-            virtual_media,
-            at_once: power.then_some(pace.at_once),
+            bootenv: self.bootenv.clone(),
+            attempts: self.attempts,
+            reinstall: self.reinstall,
+            power: self.power,
+            virtual_media: self.virtual_media,
+            at_once: self.power.then_some(self.pace.at_once),
             batch: batch.clone(),
         };
-        let call = forced(Call::to(&BULK_INSTALL_MACHINES, &[]), force);
-        let verb = if power {
+        let verb = if self.power {
             "cycle and install"
         } else {
             "install"
         };
-        let mut sent = many.send(context, ("machines", verb), call, order).await?;
-        if let Some(batch) = batch.filter(|_| waits) {
-            power::follow(context, &batch, &mut sent).await?;
+        let many = Many {
+            is_disruptive: self.power,
+            ..Many::machines(&self.machines, verb, self.consent)
+        };
+        let mut outcomes = many
+            .send(
+                context,
+                forced(Call::to(&BULK_INSTALL_MACHINES, &[]), self.force),
+                order,
+            )
+            .await?;
+        (outcomes.are_requests, outcomes.would_repeat) = (true, self.reinstall);
+        if let Some(batch) = batch.filter(|_| self.waits_for_power()) {
+            power::follow(context, &batch, &mut outcomes).await?;
         }
-        return many.report(context, sent, !reinstall);
-    };
-    if power {
-        power::confirm_off(context, &machine, &many).await?;
+        if self.wait {
+            return self.wait_for_many(context, outcomes).await;
+        }
+        outcomes.report(context, self.consent.mode)
     }
-    let when = match power {
-        true => "now",
-        false => "when it next boots from the network",
-    };
-    let done = format!(
-        "{machine} will be installed with {bootenv} {when}\n`muster machines timeline {machine}` shows how far it is"
-    );
-    let call = Call::to(&INSTALL_MACHINE, &[&machine]).body(&InstallOrder {
-        bootenv,
-        attempts,
-        power,
-        virtual_media,
-    });
-    let call = forced(call, force);
-    many.mode
-        .confirm_use(context, call.clone(), many.yes)
-        .await?;
-    many.mode
-        .write_briefly_on_terminal(context, call, &done)
-        .await?;
-    if waits {
-        let ending = power::ending(&power::wait_for(context, &machine).await?).map_err(|error| {
-            Error::PartlyDone(format!("{error}\nmuster: the install stays pending, and begins when the machine next boots from the network"))
-        })?;
-        eprintln!("muster: {ending}");
-    }
-    Ok(())
-}
 
-/// The dry run of an order whose bootenv the cluster does not have yet.
-async fn foresee(
-    context: &Context,
-    foreseen: &Foreseen,
-    machine: Option<String>,
-    force: bool,
-    many: &Many,
-) -> Result<(), Error> {
-    let machines = match machine {
-        None => many.keys(context, "machines").await?,
-        Some(machine) => {
-            context
-                .client
-                .json(Call::to(&GET_OBJECT, &["machines", &machine]))
-                .await?;
-            let order = Call::to(&INSTALL_MACHINE, &[&machine]).body(&InstallOrder {
-                bootenv: foreseen.bootenv.name.clone(),
-                attempts: None,
-                power: false,
-                virtual_media: false,
-            });
-            // A node checks rights, locks and running installs before it misses the bootenv.
-            match context.client.json(order.dry_run()).await {
-                Ok(_) | Err(ClientError::Problem { status: 404, .. }) => vec![machine],
+    /// People get the outcomes of the requests first. Programs get them at the end, each with its install.
+    async fn wait_for_many(&self, context: &Context, mut outcomes: Outcomes) -> Result<(), Error> {
+        let installs = self.installs_to_follow(context, &outcomes).await?;
+        let (requests, ended);
+        if context.printer.for_programs() {
+            ended = self.follow(context, installs).await?;
+            let by_name: BTreeMap<&String, &Install> = ended
+                .iter()
+                .map(|followed| (&followed.install.machine, &followed.install))
+                .collect();
+            for item in &mut outcomes.items {
+                item.json["install"] = to_json(&by_name.get(&item.key));
+            }
+            requests = outcomes.report(context, self.consent.mode);
+        } else {
+            requests = outcomes.report(context, self.consent.mode);
+            ended = self.follow(context, installs).await?;
+        }
+        follow::conclude(context, &ended).await.and(requests)
+    }
+
+    /// Those that were requested now, and those that were skipped because they are under way.
+    async fn installs_to_follow(
+        &self,
+        context: &Context,
+        outcomes: &Outcomes,
+    ) -> Result<Vec<Install>, Error> {
+        let with_outcome = async |outcome: Outcome| {
+            let names: Vec<String> = outcomes
+                .items
+                .iter()
+                .filter(|item| item.outcome == outcome)
+                .map(|item| item.key.clone())
+                .collect();
+            overview::by(context, "name", &names).await
+        };
+        let requested = with_outcome(Outcome::Done)
+            .await?
+            .into_iter()
+            .filter_map(|machine| machine.install);
+        let skipped = with_outcome(Outcome::Unchanged).await?;
+        Ok(requested
+            .chain(
+                skipped
+                    .iter()
+                    .filter_map(|machine| self.under_way(machine))
+                    .cloned(),
+            )
+            .collect())
+    }
+
+    /// The dry run of an install whose bootenv the cluster does not have yet.
+    async fn foresee(&self, context: &Context, foreseen: &Foreseen) -> Result<(), Error> {
+        if !foreseen.bootenv.installs {
+            return Err(Error::Failed(self.installs_nothing()));
+        }
+        if let Some(machine) = self.machines.only() {
+            // A node checks permissions, locks and running installs before it misses the bootenv.
+            match context.client.json(self.request(machine).dry_run()).await {
+                Ok(_) | Err(ClientError::Problem { status: 404, .. }) => {}
                 Err(error) => return Err(error.into()),
             }
         }
-    };
-    if !force && !machines.is_empty() {
-        foreseen.check_medium(context).await?;
+        let machines = self.machines.find(context, "machines").await?;
+        if !self.force && !machines.is_empty() {
+            foreseen.check_medium(context).await?;
+        }
+        foreseen.print(context, &machines, self.consent.mode)
     }
-    foreseen.print(context, &machines, many.mode)
 }

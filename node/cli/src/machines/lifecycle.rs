@@ -7,9 +7,9 @@ use muster_types::lifecycle::{
     PURGE_DELETED_SECRETS, RetireAll, SecretPurge,
 };
 
+use super::changes::Targets;
+use crate::consent::{Consent, Review};
 use crate::requests::items;
-use crate::resource::Mode;
-use crate::resource::bulk::Many;
 use crate::{Context, Error, confirm};
 
 /// What `maintenance` does.
@@ -24,18 +24,11 @@ pub enum MaintenanceVerb {
 /// The machines of `maintenance` and `retire`.
 #[derive(Debug, Args)]
 pub struct ServiceOptions {
-    /// Names, UUIDs, MACs or IP addresses of the machines.
-    #[arg(
-        value_name = "MACHINE",
-        required_unless_present = "selector",
-        conflicts_with = "selector"
-    )]
-    machine: Vec<String>,
     /// Why they are taken out of service. Their holders can read it.
     #[arg(long, value_name = "TEXT")]
     reason: Option<String>,
     #[command(flatten)]
-    many: Many,
+    targets: Targets,
 }
 
 /// What `retire` takes.
@@ -54,66 +47,44 @@ pub struct PurgeOptions {
     /// The names or UUIDs that the deleted machines had.
     #[arg(value_name = "NAME", required = true)]
     deleted: Vec<String>,
-    /// Do not ask first.
-    #[arg(short, long)]
-    yes: bool,
     #[command(flatten)]
-    mode: Mode,
+    consent: Consent,
 }
 
 pub async fn maintenance(context: &Context, verb: MaintenanceVerb) -> Result<(), Error> {
-    let (
-        ServiceOptions {
-            machine,
-            reason,
-            many,
-        },
-        verb,
-        end,
-    ) = match verb {
+    let (options, verb, end) = match verb {
         MaintenanceVerb::Start(options) => (options, "start the maintenance of", false),
         MaintenanceVerb::End(options) => (options, "end the maintenance of", true),
     };
     let change = MaintainAll {
-        reason: reason.unwrap_or_default(),
+        reason: options.reason.unwrap_or_default(),
         end,
     };
-    many.run_on_machines(
-        context,
-        verb,
-        &machine,
-        Call::to(&BULK_MAINTAIN_MACHINES, &[]),
-        change,
-    )
-    .await
+    options
+        .targets
+        .many(verb)
+        .run(context, Call::to(&BULK_MAINTAIN_MACHINES, &[]), change)
+        .await
 }
 
 pub async fn retire(
     context: &Context,
     RetireOptions { service, undo }: RetireOptions,
 ) -> Result<(), Error> {
-    let ServiceOptions {
-        machine,
-        reason,
-        many,
-    } = service;
     let verb = if undo {
         "undo the retirement of"
     } else {
         "retire"
     };
     let change = RetireAll {
-        reason: reason.unwrap_or_default(),
+        reason: service.reason.unwrap_or_default(),
         undo,
     };
-    many.run_on_machines(
-        context,
-        verb,
-        &machine,
-        Call::to(&BULK_RETIRE_MACHINES, &[]),
-        change,
-    )
-    .await
+    service
+        .targets
+        .many(verb)
+        .run(context, Call::to(&BULK_RETIRE_MACHINES, &[]), change)
+        .await
 }
 
 pub async fn deleted(context: &Context) -> Result<(), Error> {
@@ -129,15 +100,17 @@ pub async fn deleted(context: &Context) -> Result<(), Error> {
 
 pub async fn purge_secrets(
     context: &Context,
-    PurgeOptions { deleted, yes, mode }: PurgeOptions,
+    PurgeOptions { deleted, consent }: PurgeOptions,
 ) -> Result<(), Error> {
-    if !yes && !mode.dry_run {
-        eprintln!(
-            "muster: this will delete the kept secrets of {} for good; they may be the only keys of a BMC or a disk",
-            confirm::some_of(&deleted)
-        );
-        confirm::require("Continue?")?;
-    }
+    let effect = format!(
+        "this will delete the kept secrets of {} for good; they may be the only keys of a BMC or a disk",
+        confirm::some_of(&deleted)
+    );
+    consent.ask(&Review {
+        needs_yes: true,
+        ..Review::of(effect)
+    })?;
+    let mode = consent.mode;
     let call = Call::to(&PURGE_DELETED_SECRETS, &[]).body(&SecretPurge { machines: deleted });
     let page = context.client.json(mode.of(call.newer())).await?;
     context.printer.list(items(page), &["machine", "secrets"])?;

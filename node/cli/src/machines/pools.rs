@@ -9,8 +9,9 @@ use muster_types::claims::{
 use muster_types::objects::GET_OBJECT;
 use serde_json::Value;
 
+use super::changes::Targets;
+use crate::consent::Review;
 use crate::requests::{items, warn};
-use crate::resource::bulk::Many;
 use crate::resource::{Mode, stored};
 use crate::{Context, Error, confirm, content};
 
@@ -28,28 +29,11 @@ const COLUMNS: &[&str] = &[
 /// What `offer` takes.
 #[derive(Debug, Args)]
 pub struct OfferOptions {
-    /// Names, UUIDs, MACs or IP addresses of the machines.
-    #[arg(
-        value_name = "MACHINE",
-        required_unless_present = "selector",
-        conflicts_with = "selector"
-    )]
-    machine: Vec<String>,
     /// Put them into this pool.
     #[arg(long, value_name = "POOL")]
     pool: String,
     #[command(flatten)]
-    many: Many,
-}
-
-/// What `withdraw` takes.
-#[derive(Debug, Args)]
-pub struct WithdrawOptions {
-    /// Names, UUIDs, MACs or IP addresses of the machines.
-    #[arg(value_name = "MACHINE", required = true)]
-    machine: Vec<String>,
-    #[command(flatten)]
-    mode: Mode,
+    targets: Targets,
 }
 
 /// What `claims` takes.
@@ -65,46 +49,51 @@ pub struct ClaimsOptions {
 
 pub async fn offer(context: &Context, options: OfferOptions) -> Result<(), Error> {
     let OfferOptions {
-        machine,
         pool,
-        many,
+        targets: Targets {
+            machines: selection,
+            consent,
+        },
     } = options;
-    let machines = match many.selects() {
-        true => {
-            let selected = many.keys(context, "machines").await?;
-            without_set_aside(context, &pool, selected).await?
-        }
-        false => machine,
-    };
+    let is_selected = selection.keys.is_empty();
+    let mut machines = selection.find(context, "machines").await?;
+    if is_selected {
+        machines = without_set_aside(context, &pool, machines).await?;
+    }
     if machines.is_empty() {
         eprintln!("muster: no machine matches; nothing was done");
         return Ok(());
     }
     let offer = Offer { pool, machines };
     let call = Call::to(&OFFER_MACHINES, &[]).body(&offer).newer();
-    if !many.yes && !many.mode.dry_run && confirm::can_ask() {
-        let in_use = context.client.ask(call.clone().dry_run()).await?.warnings;
-        if many.selects() || !in_use.is_empty() {
-            warn(&in_use);
-            let (pool, names) = (&offer.pool, confirm::some_of(&offer.machines));
-            eprintln!(
-                "muster: whoever may claim from pool {pool} can then read and erase the disks of {names}"
-            );
-            confirm::require("Continue?")?;
-        }
-    }
+    let effect = format!(
+        "whoever may claim from pool {} can then read and erase the disks of {}",
+        offer.pool,
+        confirm::some_of(&offer.machines)
+    );
+    consent
+        .review(context, call.clone().dry_run(), |foreseen| {
+            if !is_selected && foreseen.warnings.is_empty() {
+                return Review::default();
+            }
+            Review {
+                warnings: foreseen.warnings.clone(),
+                ..Review::of(effect)
+            }
+        })
+        .await?;
     let (offered, answer) = context
         .client
-        .ask_with_json(many.mode.of(call.clone()))
+        .ask_with_json(consent.mode.of(call.clone()))
         .await?;
     warn(&offered.warnings);
-    if !many.mode.dry_run
+    if !consent.mode.dry_run
         && let Err(error) = provide_workflow(context, &offer.pool).await
     {
         eprintln!("muster: warning: the pool may lack its workflow for releases: {error}");
     }
     let mut problems = offered.release_problems;
-    if many.mode.dry_run
+    if consent.mode.dry_run
         && lacks_default_workflow(context, &offer.pool)
             .await
             .unwrap_or(false)
@@ -123,7 +112,7 @@ pub async fn offer(context: &Context, options: OfferOptions) -> Result<(), Error
     for problem in problems {
         eprintln!("muster: warning: a release would fail now: {problem}");
     }
-    print(context, answer, many.mode)
+    print(context, answer, consent.mode)
 }
 
 /// Leaves out the machines that are set aside in this pool. Only an offer by name says that one was repaired.
@@ -172,9 +161,12 @@ async fn lacks_default_workflow(context: &Context, pool: &str) -> Result<bool, E
             .is_none())
 }
 
-pub async fn withdraw(context: &Context, options: WithdrawOptions) -> Result<(), Error> {
-    let WithdrawOptions { machine, mode } = options;
-    let call = Call::to(&WITHDRAW_MACHINES, &[]).body(&Withdrawal { machines: machine });
+pub async fn withdraw(context: &Context, mut targets: Targets) -> Result<(), Error> {
+    targets.machines = targets.machines.narrowed("claim and claim.phase != held");
+    let mut machines = targets.machines.find_some(context, "machines").await?;
+    targets.many("withdraw").ask(&mut machines, Vec::new())?;
+    let mode = targets.consent.mode;
+    let call = Call::to(&WITHDRAW_MACHINES, &[]).body(&Withdrawal { machines });
     let answer = context.client.json(mode.of(call.newer())).await?;
     print(context, answer, mode)
 }

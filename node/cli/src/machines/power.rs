@@ -16,14 +16,15 @@ use muster_types::values::to_json;
 use serde::Serialize;
 use serde_json::json;
 
-use crate::output::{shown, with_header};
+use super::changes::Targets;
+use crate::consent::Review;
+use crate::output::{friendly, shown};
 use crate::requests::{pages, read, tell, told_in};
-use crate::resource::bulk::{Many, Sending};
-use crate::resource::impact::Said;
+use crate::resource::bulk::Many;
 use crate::resource::list::search;
-use crate::resource::select::Selector;
-use crate::resource::until;
+use crate::resource::outcomes::Outcomes;
 use crate::resource::write::Mode;
+use crate::resource::{Machines, MachinesOrAll, until};
 use crate::{Context, Error, confirm};
 
 /// What a command says if it has no BMC to ask.
@@ -33,7 +34,7 @@ pub const NONE_SELECTED: &str = "no machine with a BMC matches";
 pub const ASK_WAIT: Duration = Duration::from_secs(60);
 
 /// How many controllers `status` asks at a time.
-pub const ASKED_AT_ONCE: usize = 64;
+const ASKED_AT_ONCE: usize = 64;
 
 /// What the user is told if the command cannot wait.
 const GOES_ON: &str =
@@ -43,125 +44,41 @@ const GOES_ON: &str =
 #[derive(Debug, Subcommand)]
 pub enum PowerVerb {
     /// Power machines on.
-    On(Switching),
+    On(PowerTargets),
     /// Power machines off immediately, without a shutdown.
-    Off(Switching),
+    Off(PowerTargets),
     /// Ask the OS of machines to shut down, and wait until they are off.
     ///
     /// The power is never cut. The action fails if a machine is still on after 10 minutes.
-    Shutdown(Targets),
+    Shutdown(PowerTargets),
     /// Power machines off, see that they are off, and power them on.
-    Cycle(Switching),
+    Cycle(PowerTargets),
     /// Press the reset button of machines. A reset that is in doubt is never repeated.
-    Reset(Switching),
+    Reset(PowerTargets),
     /// Ask BMCs whether their machines are on.
     ///
     /// If one does not answer, the command shows what it said last, and when.
     Status {
-        /// Name, UUID, MAC or IP address of the machine [default: all that have a BMC].
-        #[arg(conflicts_with = "selector")]
-        machine: Option<String>,
         #[command(flatten)]
-        selector: Selector,
+        selection: MachinesOrAll,
         /// Ask no BMC, and show what each said last.
         #[arg(long)]
         cached: bool,
     },
     /// Cancel power actions that have not ended. What was sent already stays done.
     Cancel {
-        /// Name, UUID, MAC or IP address of the machine.
-        #[arg(required_unless_present = "selector", conflicts_with = "selector")]
-        machine: Option<String>,
         #[command(flatten)]
-        selector: Selector,
+        machines: Machines,
         /// Confirm that the BMC runs no firmware update, so that the machine takes power actions again.
         #[arg(long, conflicts_with = "selector")]
         flash_ended: bool,
     },
 }
 
-/// The machines of a command that can shut down their OS.
-#[derive(Debug, Args)]
-pub struct Targets {
-    /// Names, UUIDs, MACs or IP addresses. The machines are done one after the other, until one fails.
-    #[arg(
-        value_name = "MACHINE",
-        required_unless_present = "selector",
-        conflicts_with = "selector"
-    )]
-    machines: Vec<String>,
-    #[command(flatten)]
-    pace: Pace,
-    #[command(flatten)]
-    many: Many,
-}
-
-impl Targets {
-    /// Requests a power action for each, and waits. `verb` completes the sentence "This will … web1". `for_all` gets the
-    /// limit and the name of the batch.
-    pub async fn request<B, T: Clone + Serialize>(
-        &self,
-        context: &Context,
-        verb: &str,
-        for_one: impl Fn(&str) -> Call<Power, B>,
-        for_all: impl FnOnce(Option<u32>, Option<String>) -> (Call<BulkResult, Bulk<T>>, T),
-    ) -> Result<(), Error> {
-        let Self {
-            machines,
-            pace,
-            many,
-        } = self;
-        if machines.is_empty() {
-            let batch = uuid::Uuid::new_v4().to_string();
-            let (call, order) = for_all(Some(pace.at_once), Some(batch.clone()));
-            let mut sent = many.send(context, ("machines", verb), call, order).await?;
-            if !pace.no_wait && !many.mode.dry_run {
-                follow(context, &batch, &mut sent).await?;
-            }
-            return many.report(context, sent, true);
-        }
-        for machine in machines {
-            many.mode
-                .confirm_use(context, for_one(machine).newer(), many.yes)
-                .await?;
-        }
-        if will_ask(many) {
-            confirm::require(&format!(
-                "This will {verb} {}. Continue?",
-                confirm::some_of(machines)
-            ))?;
-        }
-        for machine in machines {
-            let requested = format!("{machine}: the power action is requested");
-            request_one(
-                context,
-                for_one(machine).newer(),
-                pace,
-                many.mode,
-                &requested,
-            )
-            .await?;
-        }
-        Ok(())
-    }
-}
-
-/// What the power commands take.
-#[derive(Debug, Args)]
-pub struct Switching {
-    /// Name, UUID, MAC or IP address of the machine.
-    #[arg(required_unless_present = "selector", conflicts_with = "selector")]
-    machine: Option<String>,
-    #[command(flatten)]
-    pace: Pace,
-    #[command(flatten)]
-    many: Many,
-}
-
 /// How power actions are carried out and waited for.
 #[derive(Debug, Args)]
 pub struct Pace {
-    /// With -l or --where: power this many machines on or off at a time.
+    /// With several machines: power this many machines on or off at a time.
     #[arg(long, value_name = "N", default_value_t = Batch::AT_ONCE, value_parser = clap::value_parser!(u32).range(1..=i64::from(Batch::AT_ONCE_MAX)))]
     pub at_once: u32,
     /// Return when the power actions are stored. The cluster carries them out either way.
@@ -169,97 +86,146 @@ pub struct Pace {
     pub no_wait: bool,
 }
 
-pub async fn run(context: &Context, verb: PowerVerb) -> Result<(), Error> {
-    let (action, switching) = match verb {
-        PowerVerb::On(it) => (PowerAction::On, it),
-        PowerVerb::Off(it) => (PowerAction::Off, it),
-        PowerVerb::Cycle(it) => (PowerAction::Cycle, it),
-        PowerVerb::Reset(it) => (PowerAction::Reset, it),
-        PowerVerb::Status {
-            machine,
-            selector,
-            cached,
-        } => return status(context, machine, &selector, !cached).await,
-        PowerVerb::Shutdown(targets) => return shut_down(context, &targets).await,
-        PowerVerb::Cancel {
-            machine: Some(machine),
-            flash_ended: true,
-            ..
-        } => {
-            context
-                .client
-                .send(Call::to(&CONFIRM_FLASH_ENDED, &[&machine]).newer())
-                .await?;
-            return context
-                .printer
-                .done(&format!("{machine} takes power actions again"));
-        }
-        PowerVerb::Cancel {
-            machine, selector, ..
-        } => {
-            return cancel(context, machine, &selector).await;
-        }
-    };
-    let Switching {
-        machine,
-        pace,
-        many,
-    } = switching;
-    let Some(machine) = machine else {
-        let batch = uuid::Uuid::new_v4().to_string();
-        let order = PowerAll {
-            action,
-            at_once: Some(pace.at_once),
-            batch: Some(batch.clone()),
-        };
-        let call = Call::to(&BULK_POWER_MACHINES, &[]);
-        let mut sent = many
-            .send(
-                context,
-                ("machines", &format!("power {action}")),
-                call,
-                order,
-            )
-            .await?;
-        if !pace.no_wait && !many.mode.dry_run {
-            follow(context, &batch, &mut sent).await?;
-        }
-        return many.report(
-            context,
-            sent,
-            matches!(action, PowerAction::On | PowerAction::Off),
-        );
-    };
-    let call = || {
-        Call::to(&ORDER_POWER, &[&machine])
-            .body(&NewPowerOrder { action })
-            .newer()
-    };
-    if action != PowerAction::On && will_ask(&many) {
-        Said::before(context, "machines", &call().cast()).await?;
-        confirm_off(context, &machine, &many).await?;
-    }
-    let requested = format!("{machine}: {action} is requested");
-    request_one(context, call(), &pace, many.mode, &requested).await
+/// The machines of a power action.
+#[derive(Debug, Args)]
+pub struct PowerTargets {
+    #[command(flatten)]
+    targets: Targets,
+    #[command(flatten)]
+    pace: Pace,
 }
 
-async fn shut_down(context: &Context, targets: &Targets) -> Result<(), Error> {
-    let action = PowerAction::Shutdown;
-    let for_one =
-        |machine: &str| Call::to(&ORDER_POWER, &[machine]).body(&NewPowerOrder { action });
-    let for_all = |at_once, batch| {
-        (
-            Call::to(&BULK_POWER_MACHINES, &[]),
-            PowerAll {
-                action,
-                at_once,
-                batch,
-            },
+impl PowerTargets {
+    /// Requests an action that can shut down an OS, and waits. Named machines are done one after the other, until one
+    /// fails. `verb` completes the sentence "this will … web1". `for_all` gets the limit and the name of the batch.
+    pub async fn request<B, T: Clone + Serialize>(
+        &self,
+        context: &Context,
+        verb: &str,
+        for_one: impl Fn(&str) -> Call<Power, B>,
+        for_all: impl FnOnce(Option<u32>, Option<String>) -> (Call<BulkResult, Bulk<T>>, T),
+    ) -> Result<(), Error> {
+        let Targets { machines, consent } = &self.targets;
+        if machines.keys.is_empty() {
+            return self
+                .request_batch(context, &self.targets.many(verb), for_all)
+                .await?
+                .report(context, consent.mode);
+        }
+        let mut review = Review::of(format!(
+            "this will {verb} {}",
+            confirm::some_of(&machines.keys)
+        ));
+        for machine in machines.keys.iter().filter(|_| consent.asks()) {
+            review.warnings.extend(
+                context
+                    .client
+                    .ask(for_one(machine).rehearsed())
+                    .await?
+                    .hurts,
+            );
+        }
+        consent.ask(&review)?;
+        for machine in &machines.keys {
+            let requested = format!("{machine}: the power action is requested");
+            request_one(
+                context,
+                for_one(machine).newer(),
+                &self.pace,
+                consent.mode,
+                &requested,
+            )
+            .await?;
+        }
+        Ok(())
+    }
+
+    async fn request_batch<T: Clone + Serialize>(
+        &self,
+        context: &Context,
+        many: &Many<'_>,
+        for_all: impl FnOnce(Option<u32>, Option<String>) -> (Call<BulkResult, Bulk<T>>, T),
+    ) -> Result<Outcomes, Error> {
+        let batch = uuid::Uuid::new_v4().to_string();
+        let (call, order) = for_all(Some(self.pace.at_once), Some(batch.clone()));
+        let mut outcomes = many.send(context, call, order).await?;
+        outcomes.are_requests = self.pace.no_wait || many.consent.mode.dry_run;
+        if !outcomes.are_requests {
+            follow(context, &batch, &mut outcomes).await?;
+        }
+        Ok(outcomes)
+    }
+
+    async fn switch(&self, context: &Context, action: PowerAction) -> Result<(), Error> {
+        let for_one = |machine: &str| {
+            Call::to(&ORDER_POWER, &[machine])
+                .body(&NewPowerOrder { action })
+                .newer()
+        };
+        let for_all = |at_once, batch| {
+            (
+                Call::to(&BULK_POWER_MACHINES, &[]),
+                PowerAll {
+                    action,
+                    at_once,
+                    batch,
+                },
+            )
+        };
+        if action == PowerAction::Shutdown {
+            return self.request(context, "shut down", for_one, for_all).await;
+        }
+        let (consent, is_disruptive) = (self.targets.consent, action != PowerAction::On);
+        let Some(machine) = self.targets.machines.only() else {
+            let verb = format!("power {action}");
+            let mut outcomes = self
+                .request_batch(
+                    context,
+                    &Many {
+                        is_disruptive,
+                        ..self.targets.many(&verb)
+                    },
+                    for_all,
+                )
+                .await?;
+            outcomes.would_repeat = !matches!(action, PowerAction::On | PowerAction::Off);
+            return outcomes.report(context, consent.mode);
+        };
+        if is_disruptive && consent.asks() {
+            consent
+                .review_write(
+                    context,
+                    for_one(machine),
+                    effect_of_cut(context, machine).await?,
+                )
+                .await?;
+        }
+        request_one(
+            context,
+            for_one(machine),
+            &self.pace,
+            consent.mode,
+            &format!("{machine}: {action} is requested"),
         )
-    };
-    targets
-        .request(context, "shut down", for_one, for_all)
         .await
+    }
+}
+
+pub async fn run(context: &Context, verb: PowerVerb) -> Result<(), Error> {
+    match verb {
+        PowerVerb::On(targets) => targets.switch(context, PowerAction::On).await,
+        PowerVerb::Off(targets) => targets.switch(context, PowerAction::Off).await,
+        PowerVerb::Shutdown(targets) => targets.switch(context, PowerAction::Shutdown).await,
+        PowerVerb::Cycle(targets) => targets.switch(context, PowerAction::Cycle).await,
+        PowerVerb::Reset(targets) => targets.switch(context, PowerAction::Reset).await,
+        PowerVerb::Status { selection, cached } => {
+            status(context, selection.machines, !cached).await
+        }
+        PowerVerb::Cancel {
+            machines,
+            flash_ended,
+        } => cancel(context, machines, flash_ended).await,
+    }
 }
 
 /// Requests a power action, and waits for its end. `requested` is printed if the command does not wait.
@@ -282,27 +248,18 @@ async fn request_one<B>(
     context.printer.done(&ending(&power)?)
 }
 
-fn will_ask(many: &Many) -> bool {
-    !many.yes && !many.mode.dry_run && confirm::can_ask()
-}
-
-/// On a terminal, asks before a machine is switched off that may be running.
-pub async fn confirm_off(context: &Context, machine: &str, many: &Many) -> Result<(), Error> {
-    if !will_ask(many) {
-        return Ok(());
-    }
+/// What a person should know before the power of a machine is cut. None if it is off.
+pub async fn effect_of_cut(context: &Context, machine: &str) -> Result<Option<String>, Error> {
     let power = ask(context, machine, true).await?;
-    match (&power.state, &power.problem) {
-        (Some(Switched::Off), None) => Ok(()),
-        (Some(Switched::On), None) => confirm::require(&format!(
-            "{} is on, and stops without a shutdown. Continue?",
-            power.machine
-        )),
-        _ => confirm::require(&format!(
-            "{} may be on, and stops without a shutdown. Continue?",
-            power.machine
-        )),
-    }
+    let verb = match (&power.state, &power.problem) {
+        (Some(Switched::Off), None) => return Ok(None),
+        (Some(Switched::On), None) => "is",
+        _ => "may be",
+    };
+    Ok(Some(format!(
+        "{} {verb} on, and stops without a shutdown",
+        power.machine
+    )))
 }
 
 pub async fn ask(context: &Context, machine: &str, fresh: bool) -> Result<Power, ClientError> {
@@ -316,7 +273,7 @@ pub async fn ask(context: &Context, machine: &str, fresh: bool) -> Result<Power,
 }
 
 /// The power of the machines that meet a condition, as it is stored.
-pub async fn stored(context: &Context, condition: &str) -> Result<Vec<Power>, Error> {
+async fn stored(context: &Context, condition: &str) -> Result<Vec<Power>, Error> {
     let found = pages(
         context,
         search("machines", Some(condition)).query("fields", "power"),
@@ -326,10 +283,13 @@ pub async fn stored(context: &Context, condition: &str) -> Result<Vec<Power>, Er
     found.iter().map(|it| read(&it["power"])).collect()
 }
 
-pub fn selected(selector: &Selector, condition: &str) -> Result<String, Error> {
-    Ok(selector
-        .condition()?
-        .map_or(condition.to_owned(), |it| format!("{condition} and ({it})")))
+/// The named machines, or the selected ones that have a BMC. There is at least one.
+pub async fn with_bmc(context: &Context, machines: Machines) -> Result<Vec<String>, Error> {
+    let names = machines.narrowed("power").find(context, "machines").await?;
+    if names.is_empty() {
+        return Err(Error::NotFound(NONE_SELECTED.to_owned()));
+    }
+    Ok(names)
 }
 
 fn is_open(power: &Power) -> bool {
@@ -362,9 +322,9 @@ pub fn ending(power: &Power) -> Result<String, Error> {
 }
 
 /// Waits for the orders of a batch, and puts how each has ended in place of its outcome.
-pub async fn follow(context: &Context, batch: &str, sent: &mut Sending) -> Result<(), Error> {
+pub async fn follow(context: &Context, batch: &str, sent: &mut Outcomes) -> Result<(), Error> {
     let of_batch = format!("power.order.batch={}", quoted(batch));
-    let bar = indicatif::ProgressBar::new(sent.outcomes.len() as u64);
+    let bar = crate::progress::with_bar(indicatif::ProgressBar::new(sent.items.len() as u64));
     until(GOES_ON, async || {
         let open = search(
             "machines",
@@ -381,7 +341,7 @@ pub async fn follow(context: &Context, batch: &str, sent: &mut Sending) -> Resul
             )
             .await?
             .count;
-        bar.set_position(sent.outcomes.len().saturating_sub(count.unwrap_or(0)) as u64);
+        bar.set_position(sent.items.len().saturating_sub(count.unwrap_or(0)) as u64);
         Ok((count.unwrap_or(0) == 0).then_some(()))
     })
     .await?;
@@ -392,7 +352,7 @@ pub async fn follow(context: &Context, batch: &str, sent: &mut Sending) -> Resul
             .into_iter()
             .map(|it| (it.machine.clone(), it)),
     );
-    for item in &mut sent.outcomes {
+    for item in &mut sent.items {
         let Some(power) = ended.get(&item.key) else {
             continue;
         };
@@ -403,34 +363,30 @@ pub async fn follow(context: &Context, batch: &str, sent: &mut Sending) -> Resul
     Ok(())
 }
 
-async fn status(
-    context: &Context,
-    machine: Option<String>,
-    selector: &Selector,
-    fresh: bool,
-) -> Result<(), Error> {
-    let all = match &machine {
-        Some(machine) => vec![ask(context, machine, fresh).await?],
-        None if fresh => {
-            let known = stored(context, &selected(selector, "power")?).await?;
-            let asked = futures::stream::iter(&known).map(|it| ask(context, &it.uuid, true));
+async fn status(context: &Context, machines: Machines, fresh: bool) -> Result<(), Error> {
+    let machines = machines.narrowed("power");
+    let all = match machines.selector.condition()? {
+        Some(condition) if !fresh => stored(context, &condition).await?,
+        _ => {
+            let names = machines.find(context, "machines").await?;
+            let asked = futures::stream::iter(&names).map(|name| ask(context, name, fresh));
             asked.buffered(ASKED_AT_ONCE).try_collect().await?
         }
-        None => stored(context, &selected(selector, "power")?).await?,
     };
-    match (
-        context.printer.for_programs() || context.printer.is_sheet(),
-        all.as_slice(),
-    ) {
-        (true, [one]) if machine.is_some() && !context.printer.is_sheet() => {
-            context.printer.object(&to_json(one))?
+    let printer = context.printer;
+    match all.as_slice() {
+        [one] if machines.only().is_some() && printer.for_programs() => {
+            printer.object(&to_json(one))?
         }
-        (true, _) => context.printer.list(
+        _ if !printer.is_table() => printer.list(
             all.iter().map(to_json).collect(),
             &["machine", "state", "seen_at", "problem"],
         )?,
-        (false, []) => eprintln!("muster: {NONE_SELECTED}"),
-        (false, _) => context.printer.text(&table(&all))?,
+        [] => eprintln!("muster: {NONE_SELECTED}"),
+        _ => printer.table(
+            ["MACHINE", "POWER", "SEEN", "LAST ACTION", "PROBLEM"],
+            all.iter().map(row),
+        )?,
     }
     let failed = Vec::from_iter(all.iter().filter(|it| fresh && it.problem.is_some()));
     match failed.as_slice() {
@@ -445,44 +401,47 @@ async fn status(
     }
 }
 
-fn table(all: &[Power]) -> String {
-    let rows = all.iter().map(|it| {
-        let order = it
-            .order
-            .as_ref()
-            .map(|it| format!("{} {}", it.action, it.phase));
-        let state = it.state.as_ref().map_or("unknown", Switched::as_str);
-        vec![
-            it.machine.clone(),
-            state.to_owned(),
-            shown("seen_at", &it.seen_at),
-            shown("", &order),
-            it.problem.clone().unwrap_or("-".to_owned()),
-        ]
-    });
-    let header = ["MACHINE", "POWER", "SEEN AT", "LAST ORDER", "PROBLEM"];
-    with_header(&header, rows)
+fn row(power: &Power) -> Vec<String> {
+    let action = power
+        .order
+        .as_ref()
+        .map(|order| format!("{} {}", order.action, order.phase));
+    let state = power.state.as_ref().map_or("unknown", Switched::as_str);
+    vec![
+        power.machine.clone(),
+        state.to_owned(),
+        friendly("seen_at", &power.seen_at),
+        shown("", &action),
+        shown("", &power.problem),
+    ]
 }
 
-async fn cancel(
-    context: &Context,
-    machine: Option<String>,
-    selector: &Selector,
-) -> Result<(), Error> {
+async fn cancel(context: &Context, machines: Machines, flash_ended: bool) -> Result<(), Error> {
     let call = |machine: &str| Call::to(&CANCEL_POWER, &[machine]).newer();
-    if let Some(machine) = machine {
-        context.client.send(call(&machine)).await?;
+    if flash_ended {
+        for machine in &machines.keys {
+            context
+                .client
+                .send(Call::to(&CONFIRM_FLASH_ENDED, &[machine]).newer())
+                .await?;
+            context
+                .printer
+                .done(&format!("{machine} takes power actions again"))?;
+        }
+        return Ok(());
+    }
+    if let Some(machine) = machines.only() {
+        context.client.send(call(machine)).await?;
         return context
             .printer
             .done(&format!("the power action of {machine} is cancelled"));
     }
-    let open = stored(
-        context,
-        &selected(selector, "power.order.phase in (waiting, running)")?,
-    )
-    .await?;
-    let cancelled = futures::stream::iter(&open).map(async |it| {
-        match context.client.send(call(&it.uuid)).await {
+    let open = machines
+        .narrowed("power.order.phase in (waiting, running)")
+        .resolve(context, "machines")
+        .await?;
+    let cancelled = futures::stream::iter(&open).map(async |machine| {
+        match context.client.send(call(machine)).await {
             // It has ended in the meantime, or is a firmware update that was sent.
             Err(ClientError::Problem { status: 409, .. }) => Ok(0),
             other => other.map(|_| 1),

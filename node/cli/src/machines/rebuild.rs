@@ -6,10 +6,11 @@ use muster_types::claims::{Claim, ClaimedMachine, REBUILD_CLAIM, Rebuild};
 use muster_types::lifecycle::PlannedEffect;
 
 use super::claim::{self, ClaimInputs};
+use crate::consent::{Consent, Review};
 use crate::duration::Timeout;
 use crate::requests::{forced, read, warn};
-use crate::resource::{Mode, plan};
-use crate::{Context, Error, confirm};
+use crate::resource::{MachinesOrAll, plan};
+use crate::{Context, Error};
 
 const GOES_ON: &str = "the cluster goes on with the installs; see `muster machines list`";
 
@@ -17,9 +18,8 @@ const GOES_ON: &str = "the cluster goes on with the installs; see `muster machin
 #[derive(Debug, Args)]
 #[command(arg = Timeout::flag())]
 pub struct RebuildOptions {
-    /// Install only these machines of the claim [default: all that are not in maintenance].
-    #[arg(value_name = "MACHINE")]
-    machine: Vec<String>,
+    #[command(flatten)]
+    only: MachinesOrAll,
     /// The holder of the claim.
     #[arg(long, value_name = "NAME")]
     holder: String,
@@ -40,22 +40,20 @@ pub struct RebuildOptions {
     /// Request the installs even if the machines cannot boot the bootenv as they are now.
     #[arg(long)]
     force: bool,
-    /// Do not ask on a terminal.
-    #[arg(short, long)]
-    yes: bool,
     #[command(flatten)]
-    mode: Mode,
+    consent: Consent,
     #[command(flatten)]
     timeout: Timeout,
 }
 
 pub async fn run(context: &Context, options: RebuildOptions) -> Result<(), Error> {
-    let (mode, inputs) = (options.mode, options.inputs.read(context).await?);
+    let (mode, inputs) = (options.consent.mode, options.inputs.read(context).await?);
     let mut rebuild = Rebuild {
+        machines: super::release::claimed(context, options.only.machines, Some(&options.holder))
+            .await?,
         holder: options.holder,
         pool: options.pool,
         claim: None,
-        machines: options.machine,
         bootenv: inputs.bootenv,
         ssh_keys: inputs.ssh_keys,
         user_data: inputs.user_data,
@@ -69,19 +67,25 @@ pub async fn run(context: &Context, options: RebuildOptions) -> Result<(), Error
             options.force,
         )
     };
-    let asks = !options.yes && !mode.dry_run && confirm::can_ask();
-    if asks {
-        let foreseen = context.client.ask(call(&rebuild).dry_run()).await?;
-        tell(&foreseen);
-        confirm::require("This erases the OS disks. Continue?")?;
+    let review = |claim: &Claim| Review {
+        plan: claim.plan.clone(),
+        warnings: claim.warnings.clone(),
+        ..Review::of("this erases the OS disks".to_owned())
+    };
+    if let Some(foreseen) = options
+        .consent
+        .review(context, call(&rebuild).dry_run(), review)
+        .await?
+    {
         (rebuild.claim, rebuild.machines) = (Some(foreseen.id), installed_by(&foreseen));
     }
     let (claim, answer) = context
         .client
         .ask_with_json(mode.of(call(&rebuild)))
         .await?;
-    if !asks {
-        tell(&claim);
+    if !options.consent.asks() {
+        warn(&claim.warnings);
+        plan::tell(&claim.plan);
     }
     if !options.power && !mode.dry_run {
         eprintln!("muster: the machines are installed when they next boot from the network");
@@ -92,11 +96,6 @@ pub async fn run(context: &Context, options: RebuildOptions) -> Result<(), Error
     claim::print(context, &answer)?;
     mode.remind();
     Ok(())
-}
-
-fn tell(claim: &Claim) {
-    warn(&claim.warnings);
-    plan::tell(&claim.plan);
 }
 
 /// The names of the machines that a rebuild installs.

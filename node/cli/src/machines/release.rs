@@ -8,48 +8,54 @@ use muster_types::claims::{
     ClaimsQuery, LIST_POOLED, PoolState, PooledMachine, PooledMachinePage, RELEASE_MACHINES,
     Release,
 };
+use muster_types::selector::quoted;
 
 use super::pools;
+use crate::consent::{Consent, Review};
 use crate::duration::Timeout;
 use crate::requests::warn;
-use crate::resource::{Mode, plan, until};
+use crate::resource::{Machines, plan, until};
 use crate::{Context, Error, confirm};
 
 const GOES_ON: &str = "the cluster goes on with the release; see `muster machines claims`";
 
 /// What `release` takes.
 #[derive(Debug, Args)]
-#[command(arg = Timeout::flag())]
+#[command(arg = Timeout::flag(), mut_arg("key", |keys| keys.required_unless_present("holder")))]
 pub struct ReleaseOptions {
-    /// Names, UUIDs, MACs or IP addresses of the machines.
-    #[arg(value_name = "MACHINE", required_unless_present = "holder")]
-    machine: Vec<String>,
+    #[command(flatten)]
+    machines: Machines,
     /// Release all machines of this holder. With MACHINE: only if this holder has them.
     #[arg(long, value_name = "NAME")]
     holder: Option<String>,
     /// Wait until the machines are free again, or their release has failed.
     #[arg(long)]
     wait: bool,
-    /// Do not ask first.
-    #[arg(short, long)]
-    yes: bool,
     #[command(flatten)]
-    mode: Mode,
+    consent: Consent,
     #[command(flatten)]
     timeout: Timeout,
 }
 
 pub async fn run(context: &Context, options: ReleaseOptions) -> Result<(), Error> {
-    let mode = options.mode;
+    let mode = options.consent.mode;
+    let is_selected = !options.machines.selector.is_empty();
     let release = Release {
-        machines: options.machine,
+        machines: claimed(context, options.machines, options.holder.as_deref()).await?,
         holder: options.holder,
         claim: None,
     };
     let call = Call::to(&RELEASE_MACHINES, &[]).body(&release).newer();
-    if !options.yes && !mode.dry_run && confirm::can_ask() {
-        ask(&context.client.ask(call.clone().dry_run()).await?)?;
+    if is_selected && !options.consent.asks() {
+        options.consent.ask(&Review {
+            needs_yes: true,
+            ..Review::of(effect(&release.machines))
+        })?;
     }
+    options
+        .consent
+        .review(context, call.clone().dry_run(), review)
+        .await?;
     let (
         PooledMachinePage {
             page,
@@ -77,36 +83,62 @@ pub async fn run(context: &Context, options: ReleaseOptions) -> Result<(), Error
     } else {
         failures(&page.items)
     };
-    match failures.len() {
-        0 => Ok(()),
-        count if count < page.items.len() => Err(Error::PartlyDone(failures.join("\nmuster: "))),
-        _ => Err(Error::Failed(failures.join("\nmuster: "))),
-    }
+    Error::unless_all_done(
+        page.items.len().saturating_sub(failures.len()),
+        failures.len(),
+        failures.join("\nmuster: "),
+    )
 }
 
-/// Names the machines of a dry run with their holders, and asks whether to go on.
-fn ask(
-    PooledMachinePage {
-        page: foreseen,
-        plan,
-        warnings,
-        ..
-    }: &PooledMachinePage,
-) -> Result<(), Error> {
-    warn(warnings);
-    if foreseen.items.is_empty() {
-        return Ok(());
+/// The named machines, or the claimed ones that a selector chooses. It is empty only if neither was given.
+pub async fn claimed(
+    context: &Context,
+    mut machines: Machines,
+    holder: Option<&str>,
+) -> Result<Vec<String>, Error> {
+    if !machines.selector.is_empty() {
+        machines = machines.narrowed("claim.phase = held");
+        if let Some(holder) = holder {
+            machines = machines.narrowed(&format!("claim.holder = {}", quoted(holder)));
+        }
     }
-    let names = foreseen.items.iter().map(|it| match &it.holder {
-        Some(holder) => format!("{} of {holder}", it.machine),
-        None => it.machine.clone(),
-    });
-    let names = confirm::some_of(&Vec::from_iter(names));
-    eprintln!(
-        "muster: this will release {names}; the workflow of a pool erases all disks, unless the pool names another one"
-    );
-    plan::tell(plan);
-    confirm::require("Continue?")
+    let (mut names, in_maintenance) = machines.for_job(context).await?;
+    for name in names.extract_if(.., |name| in_maintenance.contains(name)) {
+        eprintln!("muster: skipping {name}: it is in maintenance");
+    }
+    if names.is_empty() && !machines.is_empty() {
+        return Err(Error::NotFound(
+            "no machine is left; nothing was done".to_owned(),
+        ));
+    }
+    Ok(names)
+}
+
+fn effect(names: &[String]) -> String {
+    format!(
+        "this will release {}; the workflow of a pool erases all disks, unless the pool names another one",
+        confirm::some_of(names)
+    )
+}
+
+/// Names the machines of a dry run with their holders.
+fn review(foreseen: &PooledMachinePage) -> Review {
+    if foreseen.page.items.is_empty() {
+        return Review::default();
+    }
+    let names = foreseen
+        .page
+        .items
+        .iter()
+        .map(|pooled| match &pooled.holder {
+            Some(holder) => format!("{} of {holder}", pooled.machine),
+            None => pooled.machine.clone(),
+        });
+    Review {
+        plan: foreseen.plan.clone(),
+        warnings: foreseen.warnings.clone(),
+        ..Review::of(effect(&names.collect::<Vec<_>>()))
+    }
 }
 
 /// Waits until none of these machines is being released. Returns what has failed.

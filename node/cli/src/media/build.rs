@@ -2,16 +2,18 @@
 //! brings code to the operator's host.
 
 use std::fs::{self, OpenOptions};
-use std::io::{self, Write as _};
+use std::io::{self, BufRead as _, BufReader, IsTerminal as _, Write as _};
 use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::process::{Command, ExitStatus, Stdio};
+use std::sync::mpsc::{self, RecvTimeoutError};
+use std::time::{Duration, Instant};
 
 use muster_content::media::rules::Recipe;
 use muster_model::Arch;
 
 use super::AgentFile;
-use crate::Error;
+use crate::{Error, progress};
 
 macro_rules! scripts {
     ($($name:literal),*) => {
@@ -34,6 +36,9 @@ const SCRIPTS: &[(&str, &str)] = scripts![
     "rescue.sh",
     "target.sh"
 ];
+
+/// How long a build may print nothing into a log.
+const LOG_SILENCE: Duration = Duration::from_secs(15);
 
 /// The exit code with which `medium.sh` refuses its input.
 const REFUSED: i32 = 2;
@@ -103,12 +108,45 @@ pub fn make(
     if let Some(proxy) = proxy {
         command.env("http_proxy", proxy).env("https_proxy", proxy);
     }
-    let status = command.stdin(Stdio::null()).stdout(io::stderr()).status();
+    let status = run_with_progress(command);
     let problem = "the installer image was not built; the reason is above".to_owned();
     match status.map_err(cannot_run)?.code() {
         Some(0) => Ok(()),
         Some(REFUSED) => Err(Error::Usage(problem)),
         _ => Err(Error::Failed(problem)),
+    }
+}
+
+/// Prints each line of the scripts with the elapsed time. A log also gets a line for each long silence.
+fn run_with_progress(mut command: Command) -> io::Result<ExitStatus> {
+    let (reader, writer) = io::pipe()?;
+    let mut child = command
+        .stdin(Stdio::null())
+        .stdout(writer.try_clone()?)
+        .stderr(writer)
+        .spawn()?;
+    // It holds the pipe open.
+    drop(command);
+    let (sender, lines) = mpsc::channel();
+    std::thread::spawn(move || {
+        BufReader::new(reader)
+            .split(b'\n')
+            .map_while(Result::ok)
+            .try_for_each(|line| sender.send(line))
+    });
+    let (started, is_terminal) = (Instant::now(), io::stdout().is_terminal());
+    let print = |text: &str| eprintln!("{}  {text}", progress::clock(started.elapsed()));
+    loop {
+        match lines.recv_timeout(if is_terminal {
+            progress::TICK
+        } else {
+            LOG_SILENCE
+        }) {
+            Ok(line) => print(&String::from_utf8_lossy(&line)),
+            Err(RecvTimeoutError::Timeout) if is_terminal => progress::tick(),
+            Err(RecvTimeoutError::Timeout) => print("still building"),
+            Err(RecvTimeoutError::Disconnected) => return child.wait(),
+        }
     }
 }
 

@@ -7,6 +7,7 @@ use jiff::Timestamp;
 use muster_types::objects::Item;
 use serde_json::Value;
 
+use crate::output::cell;
 use crate::requests::{pages, read};
 use crate::resource::{ListOptions, Look, search};
 use crate::{Context, Error, resource};
@@ -32,7 +33,11 @@ pub async fn run(context: &Context, options: ListOptions) -> Result<(), Error> {
                 .total_bytes
                 .map(|it| HumanBytes(it).to_string())
                 .into();
-            row["age"] = age(&medium).into();
+            row["age"] = if context.printer.is_table() {
+                cell(row, "uploaded_at").into()
+            } else {
+                age(&medium).into()
+            };
             row["state"] = state(&medium).into();
             row["nodes"] = medium.files.holders.into();
         }

@@ -34,16 +34,37 @@ pub fn painted(style: Style, text: &str) -> String {
 pub fn of_cell(heading: &str, text: &str) -> Style {
     let word = text.split(':').next().unwrap_or_default();
     match (heading, word) {
-        ("RESULT", "created" | "done") | ("PHASE", "installed") => GOOD,
+        ("RESULT", "created" | "done" | "requested") | ("PHASE" | "STATUS", "installed") => GOOD,
         ("RESULT", "changed" | "kept" | "left")
-        | ("PHASE", "armed" | "open")
-        | ("LOCKED", "yes") => NOTABLE,
-        ("RESULT", "deleted" | "refused") | ("PHASE", "failed") | ("AVAILABLE" | "LIVE", "no") => {
-            BAD
-        }
-        ("HEALTH", state) if !["HEALTH", "healthy", "-", ""].contains(&state) => BAD,
+        | ("PHASE" | "STATUS", "pending" | "installing" | "maintenance")
+        | ("HEALTH" | "STATUS", "warning") => NOTABLE,
+        ("RESULT", "deleted" | "refused")
+        | ("PHASE" | "STATUS", "failed" | "critical")
+        | ("VALID" | "LIVE", "no") => BAD,
+        ("HEALTH", state) if !["HEALTH", "healthy", "ok", "-", ""].contains(&state) => BAD,
         _ => Style::new(),
     }
+}
+
+/// Whether the field with this name has a time.
+pub fn is_time(field: &str) -> bool {
+    matches!(
+        field.rsplit(['_', '.']).next(),
+        Some("at" | "until" | "since" | "seen")
+    )
+}
+
+/// A local time, with its date unless that is today.
+pub fn short_time(time: Timestamp) -> String {
+    let local = ZONE.to_datetime(time);
+    let is_today = local.date() == ZONE.to_datetime(Timestamp::now()).date();
+    local
+        .strftime(if is_today {
+            "%H:%M:%S"
+        } else {
+            "%Y-%m-%d %H:%M"
+        })
+        .to_string()
 }
 
 /// Rewrites the times in the value of a field in the local zone, with its offset. What people wrote stays as it is.
@@ -58,12 +79,7 @@ pub fn localise(field: &str, value: &mut Value) {
         Value::Object(fields) => fields
             .iter_mut()
             .for_each(|(name, value)| localise(name, value)),
-        Value::String(text)
-            if matches!(
-                field.rsplit(['_', '.']).next(),
-                Some("at" | "until" | "since" | "seen")
-            ) =>
-        {
+        Value::String(text) if is_time(field) => {
             // The steps of a boot are milliseconds apart.
             let form = if field == "at" {
                 "%Y-%m-%dT%H:%M:%S%.3f%:z"

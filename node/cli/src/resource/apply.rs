@@ -17,6 +17,7 @@ use serde_json::Value;
 use super::impact::{self, Said};
 use super::write::Mode;
 use super::{applied, diff, export, secrets};
+use crate::consent::Consent;
 use crate::files::{self, FileArgument, Written};
 use crate::requests::{Sent, forced, items, read, show, singular, tell_of_trial};
 use crate::{Context, Error, compat, confirm};
@@ -308,19 +309,23 @@ impl ApplyOptions {
     /// On a terminal, says whom the apply would hurt and what it would remove of other files, and asks. Scripts get
     /// the same warnings with the answer, and do not wait for a dry run.
     async fn ask_first(&self, context: &Context, written: &Written) -> Result<Said, Error> {
-        if self.yes || self.mode.dry_run || !confirm::can_ask() {
+        let mut consent = Consent {
+            yes: self.yes,
+            mode: self.mode,
+        };
+        if !consent.asks() {
             return Ok(Said::default());
         }
         let dry_run = self.call(0, written).dry_run();
         let Some(answer) = impact::preview(context, dry_run).await? else {
             return Ok(Said::default());
         };
-        let said = Said::now(answer.hurts);
         // Deletions have a question of their own, which follows.
-        if answer.items.iter().all(|it| it.result != Became::Deleted) {
-            said.confirm()?;
-        }
-        Ok(said)
+        consent.yes = answer
+            .items
+            .iter()
+            .any(|item| item.result == Became::Deleted);
+        Said::now(consent, answer.hurts)
     }
 
     fn call(&self, deletions: usize, written: &Written) -> Call<Applied, Bundle, Pruning> {

@@ -1,25 +1,21 @@
-//! Changes all objects that a selector chooses: finds them, asks, and sends them in pieces.
+//! Changes several objects: finds them, asks, and sends them in pieces.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use clap::Args;
 use muster_client::Call;
+use muster_types::bulk;
 use muster_types::bulk::{Bulk, BulkItem, BulkResult, Outcome};
-use muster_types::lifecycle::PlannedEffect;
+use muster_types::lifecycle::{PlannedEffect, PlannedMachine};
 use muster_types::limits::PIECE_MAX;
-use muster_types::resource::Resource;
 use muster_types::values::to_json;
-use muster_types::{Code, bulk};
 use serde::Serialize;
 use serde_json::json;
 
-use super::list::search;
-use super::select::Selector;
-use super::write::Mode;
-use super::{diff, impact, plan};
-use crate::output::with_header;
-use crate::requests::{Sent, items, pages, singular, tell, tell_of_trial};
+use super::outcomes::Outcomes;
+use super::{Selection, impact};
+use crate::consent::{Consent, Review};
+use crate::requests::{Sent, items, singular};
 use crate::{Context, Error, confirm};
 
 /// How long a node may take for one piece: the time in which it plans writes, and the time for the last ones.
@@ -28,221 +24,144 @@ const PIECE_WAIT: Duration = Duration::from_secs(30);
 /// How often in a row a piece is sent that makes no progress.
 const ATTEMPTS: usize = 3;
 
-/// The flags of commands that can change many objects.
-#[derive(Debug, Args)]
-pub struct Many {
-    #[command(flatten)]
-    selector: Selector,
-    /// Do not ask first.
-    #[arg(short, long)]
-    pub yes: bool,
-    #[command(flatten)]
-    pub mode: Mode,
+/// A change of several objects.
+pub struct Many<'a> {
+    pub resource: &'a str,
+    pub selection: &'a Selection,
+    /// Completes the sentence "this will … 3 machines".
+    pub verb: &'a str,
+    pub consent: Consent,
+    /// Whether a person is asked even about objects that they have named, and that nobody uses.
+    pub is_disruptive: bool,
 }
 
-/// What became of the objects, and why the command stopped early, if it did.
-pub struct Sending {
-    pub outcomes: Vec<Sent<BulkItem>>,
-    failure: Option<Error>,
-}
-
-impl Many {
-    /// Whether a selector was given.
-    pub fn selects(&self) -> bool {
-        !self.selector.is_empty()
+impl<'a> Many<'a> {
+    pub fn machines(selection: &'a Selection, verb: &'a str, consent: Consent) -> Self {
+        Self {
+            resource: "machines",
+            selection,
+            verb,
+            consent,
+            is_disruptive: false,
+        }
     }
 
-    /// The keys of the selected objects.
-    pub async fn keys(&self, context: &Context, resource: &str) -> Result<Vec<String>, Error> {
-        let condition = self.selector.condition()?;
-        let key = Resource::all()
-            .find(|it| it.plural() == resource)
-            .map_or("name", Resource::key_field);
-        let found = pages(
-            context,
-            search(resource, condition.as_deref()).query("fields", key),
-            None,
-        )
-        .await?;
-        Ok(found
-            .iter()
-            .map(|item| item[key].as_str().unwrap_or_default().to_owned())
-            .collect())
-    }
-
-    /// Does `verb` to each selected object. Objects that begin to match after the question are left alone.
+    /// Changes each object, and reports. Objects that begin to match after the question are left alone.
     pub async fn run<T: Clone + Serialize>(
         &self,
         context: &Context,
-        (resource, verb): (&str, &str),
         call: Call<BulkResult, Bulk<T>>,
         change: T,
-        is_repeatable: bool,
     ) -> Result<(), Error> {
-        let sent = self.send(context, (resource, verb), call, change).await?;
-        self.report(context, sent, is_repeatable)
+        self.send(context, call, change)
+            .await?
+            .report(context, self.consent.mode)
     }
 
     /// As [`Many::run`], without the report.
     pub async fn send<T: Clone + Serialize>(
         &self,
         context: &Context,
-        (resource, verb): (&str, &str),
         call: Call<BulkResult, Bulk<T>>,
         change: T,
-    ) -> Result<Sending, Error> {
-        let condition = self.selector.condition()?;
-        let (mut keys, mut spared) = (self.keys(context, resource).await?, Vec::new());
+    ) -> Result<Outcomes, Error> {
+        let mut keys = self.keys(context).await?;
         let select = bulk::Selector {
-            r#where: condition,
+            r#where: self.selection.selector.condition()?,
             ..Default::default()
         };
         let mut body = Bulk { select, change };
-        let call = self.mode.of(call.newer().patience(PIECE_WAIT));
+        let call = self.consent.mode.of(call.newer().patience(PIECE_WAIT));
+        let mut foreseen = Vec::new();
+        if self.consent.asks() && impact::can_hurt(self.resource) {
+            foreseen = foresee(context, &call, &mut body, &keys).await?;
+        }
+        let left_out = self.ask(&mut keys, foreseen)?;
+        let mut outcomes = send_pieces(context, &call, body, &keys).await?;
+        if !left_out.is_empty() {
+            outcomes.items.extend(left_out);
+            outcomes
+                .items
+                .sort_by(|left, right| left.key.cmp(&right.key));
+        }
+        Ok(outcomes)
+    }
+
+    /// The keys of the objects. Says so if there are none.
+    pub async fn keys(&self, context: &Context) -> Result<Vec<String>, Error> {
+        let keys = self.selection.resolve(context, self.resource).await?;
         if keys.is_empty() {
             eprintln!(
                 "muster: no {} matches; nothing was done",
-                singular(resource)
+                singular(self.resource)
             );
-        } else if !self.yes && !self.mode.dry_run {
-            let foreseen = foresee(context, resource, &call, &mut body, &keys).await?;
-            ask((resource, verb), &keys, &foreseen)?;
-            // The person was told that these are skipped, so they stay out even if that changes meanwhile.
-            spared = foreseen.into_iter().filter(is_skipped).collect();
         }
-        let names = BTreeSet::from_iter(spared.iter().map(|item| &item.key));
-        keys.retain(|key| !names.contains(key));
-        let mut sent = send_pieces(context, &call, body, &keys).await?;
-        if !spared.is_empty() {
-            sent.outcomes
-                .extend(Sent::all(spared.iter().map(to_json).collect())?);
-            sent.outcomes
-                .sort_by(|left, right| left.key.cmp(&right.key));
-        }
-        Ok(sent)
+        Ok(keys)
     }
 
-    /// As [`Many::run`], or without a selector for the machines with these keys. Nobody is asked about those.
-    pub async fn run_on_machines<T: Clone + Serialize>(
+    /// Asks about what a dry run has shown. Takes the objects that it has skipped or refused out of `keys`, and returns
+    /// them. The person has not agreed to a change of these, so they stay out even if the reason goes away meanwhile.
+    pub fn ask(
         &self,
-        context: &Context,
-        verb: &str,
-        keys: &[String],
-        call: Call<BulkResult, Bulk<T>>,
-        change: T,
-    ) -> Result<(), Error> {
-        if self.selects() {
-            return self
-                .run(context, ("machines", verb), call, change, true)
-                .await;
-        }
-        let body = Bulk {
-            select: bulk::Selector::default(),
-            change,
-        };
-        let call = self.mode.of(call.newer().patience(PIECE_WAIT));
-        let sent = send_pieces(context, &call, body, keys).await?;
-        let is_missing = |item: &Sent<BulkItem>| {
-            item.code
-                .as_ref()
-                .is_some_and(|code| code.0 == Code::NotFound.word())
-        };
-        if sent.outcomes.iter().all(is_missing) {
-            let reasons = Vec::from_iter(
-                sent.outcomes
-                    .iter()
-                    .filter_map(|item| item.reason.as_deref()),
-            );
-            return Err(Error::NotFound(reasons.join("; ")));
-        }
-        self.report(context, sent, true)
-    }
-
-    /// Prints what became of each object. It is an error unless all are as they should be.
-    pub fn report(
-        &self,
-        context: &Context,
-        Sending { outcomes, failure }: Sending,
-        is_repeatable: bool,
-    ) -> Result<(), Error> {
-        let counts = [
-            Outcome::Done,
-            Outcome::Unchanged,
-            Outcome::Refused,
-            Outcome::Left,
-        ];
-        let [done, unchanged, refused, left] =
-            counts.map(|word| outcomes.iter().filter(|it| it.outcome == word).count());
-        // Power orders also end as failed, unknown or cancelled.
-        let failed = outcomes.len() - done - unchanged - refused - left;
-        for outcome in &outcomes {
-            tell_of_trial(&outcome.told);
-            tell(&outcome.told);
-        }
-        if self.mode.dry_run {
-            plan::tell(outcomes.iter().flat_map(|item| &item.plan));
-        }
-        if context.printer.for_programs() {
-            context.printer.list(Sent::json_of(outcomes), &[])?;
-        } else if !outcomes.is_empty() {
-            let changes = outcomes
+        keys: &mut Vec<String>,
+        foreseen: Vec<BulkItem>,
+    ) -> Result<Vec<Sent<BulkItem>>, Error> {
+        let mut review = Review {
+            effects: Vec::new(),
+            plan: foreseen.iter().filter_map(planned).collect(),
+            warnings: foreseen
                 .iter()
-                .filter_map(|it| it.changes.as_ref())
-                .flatten();
-            context
-                .printer
-                .text(&changes.map(diff::lines).collect::<String>())?;
-            let rows = outcomes.iter().map(|item| {
-                let reason = item
-                    .reason
-                    .as_ref()
-                    .map(|reason| format!(": {}", context.hints.with_flags(reason)));
-                vec![
-                    item.key.clone(),
-                    item.outcome.to_string() + &reason.unwrap_or_default(),
-                ]
-            });
-            context
-                .printer
-                .text(&with_header(&["KEY", "RESULT"], rows))?;
-        }
-        self.mode.remind();
-        let mut summary =
-            format!("{done} done, {unchanged} unchanged, {refused} refused, {left} left");
-        if failed > 0 {
-            summary += &format!(", {failed} not done");
-        }
-        if let Some(error) = failure {
-            summary = format!("{error}\nmuster: {summary}");
-        }
-        if left > 0 {
-            summary += match is_repeatable {
-                true => "; run the command again to go on",
-                false => {
-                    "; select only those that are left, or it is done to the others a second time"
-                }
+                .filter_map(|item| item.told.warnings.clone())
+                .flatten()
+                .collect(),
+            needs_yes: self.selection.keys.is_empty(),
+        };
+        let is_left_out = |item: &BulkItem| {
+            planned(item).is_some_and(|plan| plan.effect == PlannedEffect::Skipped)
+        };
+        let left_out: Vec<BulkItem> = foreseen.into_iter().filter(is_left_out).collect();
+        let names: BTreeSet<&String> = left_out.iter().map(|item| &item.key).collect();
+        keys.retain(|key| !names.contains(key));
+        if review.needs_yes || self.is_disruptive {
+            let noun = if keys.len() == 1 {
+                singular(self.resource)
+            } else {
+                self.resource
             };
+            review.effects.push(format!(
+                "this will {} {} {noun}: {}",
+                self.verb,
+                keys.len(),
+                confirm::some_of(keys)
+            ));
         }
-        match (done + unchanged, refused + left + failed) {
-            (_, 0) => Ok(()),
-            (0, _) => Err(Error::Failed(summary)),
-            _ => Err(Error::PartlyDone(summary)),
+        if !keys.is_empty() {
+            self.consent.ask(&review)?;
         }
+        Sent::all(left_out.iter().map(to_json).collect())
     }
 }
 
-/// On a terminal: what a dry run says about each object.
+/// The line of an object in the plan. One that would be refused is skipped.
+fn planned(item: &BulkItem) -> Option<PlannedMachine> {
+    if item.outcome != Outcome::Refused {
+        return item.plan.clone();
+    }
+    Some(PlannedMachine {
+        machine: item.key.clone(),
+        effect: PlannedEffect::Skipped,
+        detail: item.reason.clone().unwrap_or_default(),
+    })
+}
+
+/// What a dry run says about each object.
 async fn foresee<T: Clone + Serialize>(
     context: &Context,
-    resource: &str,
     call: &Call<BulkResult, Bulk<T>>,
     body: &mut Bulk<T>,
     keys: &[String],
 ) -> Result<Vec<BulkItem>, Error> {
     let mut items = Vec::new();
-    if !confirm::can_ask() || !impact::can_hurt(resource) {
-        return Ok(items);
-    }
     let mut rest = keys.to_vec();
     while !rest.is_empty() {
         body.select.keys = Some(rest.drain(..rest.len().min(PIECE_MAX)).collect());
@@ -259,46 +178,12 @@ async fn foresee<T: Clone + Serialize>(
     Ok(items)
 }
 
-fn is_skipped(item: &BulkItem) -> bool {
-    item.plan
-        .as_ref()
-        .is_some_and(|plan| plan.effect == PlannedEffect::Skipped)
-}
-
-/// Says what will be done and whom it hurts, and asks.
-fn ask(
-    (resource, verb): (&str, &str),
-    keys: &[String],
-    foreseen: &[BulkItem],
-) -> Result<(), Error> {
-    let skipped = BTreeSet::from_iter(
-        foreseen
-            .iter()
-            .filter(|item| is_skipped(item))
-            .map(|item| &item.key),
-    );
-    let keys = Vec::from_iter(keys.iter().filter(|key| !skipped.contains(key)).cloned());
-    let noun = match keys.len() {
-        0 => return Ok(()),
-        1 => singular(resource),
-        _ => resource,
-    };
-    eprintln!(
-        "muster: this will {verb} {} {noun}: {}",
-        keys.len(),
-        confirm::some_of(&keys)
-    );
-    plan::tell(foreseen.iter().flat_map(|item| &item.plan));
-    foreseen.iter().for_each(|item| tell(&item.told));
-    confirm::require("Continue?")
-}
-
 async fn send_pieces<T: Clone + Serialize>(
     context: &Context,
     call: &Call<BulkResult, Bulk<T>>,
     mut body: Bulk<T>,
     keys: &[String],
-) -> Result<Sending, Error> {
+) -> Result<Outcomes, Error> {
     let (mut outcomes, mut failure) = (Vec::new(), None);
     for piece in keys.chunks(PIECE_MAX) {
         let left = piece
@@ -312,10 +197,7 @@ async fn send_pieces<T: Clone + Serialize>(
         }
         outcomes.extend(left);
     }
-    match failure {
-        Some(error) if outcomes.iter().all(|it| it.outcome == Outcome::Left) => Err(error),
-        failure => Ok(Sending { outcomes, failure }),
-    }
+    Outcomes::new(outcomes, failure)
 }
 
 /// Sends one piece until nothing of it is `left`, or it makes no progress.

@@ -15,6 +15,7 @@ use serde_json::{Map, Value};
 
 use super::export::{document, writable};
 use super::impact::Said;
+use crate::consent::Consent;
 use crate::requests::{forced, matching, tell_of_trial, told_in};
 use crate::{Context, Error, confirm, files};
 
@@ -49,6 +50,7 @@ struct Session<'a> {
 type Conflict = (String, Option<Value>);
 
 pub async fn run(context: &Context, kind: ObjectKind, options: EditOptions) -> Result<(), Error> {
+    crate::progress::turn_off();
     let base = writable(
         context
             .client
@@ -145,8 +147,7 @@ impl Session<'_> {
                 Call::to(&PUT_OBJECT, &path).body(&ObjectBody(merged.into()))
             };
             let call: Call = matching(forced(call, self.force), revision).cast();
-            let said = Said::before(context, kind.plural(), &call).await?;
-            said.confirm()?;
+            let said = Said::before(context, Consent::default(), kind.plural(), &call).await?;
             let answer = match context.client.json(call).await {
                 Err(ClientError::Problem { status: 412, .. }) => continue,
                 answer => answer.map_err(|error| written.explain(Some(0), error))?,

@@ -5,8 +5,9 @@ use muster_model::ObjectKind;
 use muster_types::writes::{CAN_HURT, Told};
 use serde::de::DeserializeOwned;
 
-use crate::requests::tell;
-use crate::{Context, Error, confirm};
+use crate::consent::{Consent, Review};
+use crate::requests::{tell, warn};
+use crate::{Context, Error};
 
 /// Whether nodes may have to say something about a change of this resource.
 pub fn can_hurt(resource: &str) -> bool {
@@ -32,31 +33,33 @@ pub async fn preview<A: DeserializeOwned, B, Q>(
 pub struct Said(Vec<String>);
 
 impl Said {
-    /// Prints these warnings.
-    pub fn now(warnings: Vec<String>) -> Self {
-        tell(&Told {
-            warnings: Some(warnings.clone()),
-            ..Told::default()
-        });
-        Self(warnings)
+    /// Prints these warnings, and asks on a terminal if there are any.
+    pub fn now(consent: Consent, warnings: Vec<String>) -> Result<Self, Error> {
+        let review = Review {
+            warnings,
+            ..Review::default()
+        };
+        if consent.asks() {
+            consent.ask(&review)?;
+        } else {
+            warn(&review.warnings);
+        }
+        Ok(Self(review.warnings))
     }
 
-    /// Prints whom the write of one object would hurt.
-    pub async fn before(context: &Context, resource: &str, write: &Call) -> Result<Self, Error> {
+    /// As [`Said::now`], with whom the write of one object would hurt.
+    pub async fn before(
+        context: &Context,
+        consent: Consent,
+        resource: &str,
+        write: &Call,
+    ) -> Result<Self, Error> {
         // A user who is deleted may leave claims behind.
         if !can_hurt(resource) && resource != ObjectKind::User.plural() {
             return Ok(Self::default());
         }
         let answer = preview(context, write.clone().rehearsed()).await?;
-        Ok(Self::now(answer.map(|it| it.hurts).unwrap_or_default()))
-    }
-
-    /// Asks whether to go on, if something was said. Without a terminal the write goes on, as scripts expect.
-    pub fn confirm(&self) -> Result<(), Error> {
-        match !self.0.is_empty() && confirm::can_ask() {
-            true => confirm::require("Continue?"),
-            false => Ok(()),
-        }
+        Self::now(consent, answer.unwrap_or_default().hurts)
     }
 
     /// Prints the other warnings of the answer to the write.

@@ -4,16 +4,17 @@ use std::time::Duration;
 
 use clap::Args;
 use muster_client::{Call, Error as ClientError};
-use muster_types::fields::{ADDRESSES6, STATUS};
+use muster_types::fields::ADDRESSES6;
 use muster_types::limits::PAGE_MAX;
 use muster_types::objects::{LIST_OBJECTS, Match, Matches, SEARCH, SearchQuery};
 use muster_types::values::to_json;
 use serde_json::Value;
 
 use super::select::Selector;
+use super::tables::ObjectTable;
 use crate::output::yaml;
 use crate::requests::{columns, pages, stored_columns};
-use crate::{Context, Error};
+use crate::{Context, Error, overview};
 
 /// How long a node may search for one page. Searches give way to all other work.
 const SEARCH_WAIT: Duration = Duration::from_secs(60);
@@ -63,7 +64,13 @@ pub async fn run(context: &Context, resource: &str, options: &ListOptions) -> Re
     }
     if !options.fields.is_empty() {
         let fields: Vec<&str> = options.fields.iter().map(|name| name.trim()).collect();
-        return print(context, &call.query("fields", fields.join(",")), &fields).await;
+        let call = call.query("fields", fields.join(","));
+        if context.printer.is_table() {
+            return context
+                .printer
+                .fields(pages(context, call, None).await?, &fields);
+        }
+        return print(context, &call, &fields).await;
     }
     let is_plain = condition.is_none() && options.sort.is_none();
     let plain = is_plain.then(|| Call::to(&LIST_OBJECTS, &[resource]).cast());
@@ -80,6 +87,36 @@ pub async fn print_usual(
     if context.printer.for_programs() {
         return print(context, &plain.unwrap_or(search), &[]).await;
     }
+    if context.printer.is_table() {
+        if let Some(table) = ObjectTable::of(resource) {
+            let mut rows = pages(context, plain.unwrap_or(search), None).await?;
+            rows.iter_mut()
+                .filter(|row| row.is_object())
+                .for_each(table.rewrite);
+            return context.printer.list(rows, &table.columns());
+        }
+        if resource == "machines" {
+            match overview::print_list(context, search.clone()).await {
+                Err(Error::Api(
+                    ClientError::Problem {
+                        status: 400 | 422, ..
+                    }
+                    | ClientError::OlderNode(_),
+                )) => {}
+                printed => return printed,
+            }
+        }
+    }
+    print_fields_of_kind(context, resource, search, plain).await
+}
+
+/// Prints the columns that the kind declares, as far as the node has them.
+async fn print_fields_of_kind(
+    context: &Context,
+    resource: &str,
+    search: Listing,
+    plain: Option<Listing>,
+) -> Result<(), Error> {
     let mut columns = columns(resource);
     // The table has a column for these only if a machine has an IPv6 address.
     let optional: &[&str] = if resource == "machines" {
@@ -92,13 +129,13 @@ pub async fn print_usual(
         print(context, &search.clone().query("fields", fields), columns).await
     };
     let mut printed = table(columns, optional).await;
-    // Nodes of 0.3.0 do not know `roles_from`, those of 0.5.0 neither `in_use` nor `addresses6`, and those of 0.6.0 not `status`.
+    // Nodes of 0.3.0 do not know `roles_from`, and those of 0.5.0 neither `in_use` nor `addresses6`.
     while let Err(Error::Api(ClientError::Problem {
         status: 400 | 422, ..
     })) = printed
-        && let [older @ .., newest @ ("roles_from" | "in_use" | STATUS)] = columns
+        && let [older @ .., "roles_from" | "in_use"] = columns
     {
-        printed = table(older, if *newest == STATUS { optional } else { &[] }).await;
+        printed = table(older, &[]).await;
         columns = older;
     }
     match (printed, plain) {

@@ -4,28 +4,35 @@ mod applied;
 mod apply;
 pub mod bulk;
 pub mod diff;
+pub mod each;
 pub mod edit;
 mod export;
 pub mod impact;
 pub mod kinds;
 pub mod list;
 mod omissions;
+pub mod outcomes;
 pub mod plan;
 mod poll;
 mod secrets;
 pub mod select;
+pub mod selection;
 pub mod stored;
+mod tables;
 pub mod upload;
 mod wait;
 pub mod watch;
 pub mod write;
 
 use clap::Subcommand;
+use muster_client::Call;
 use muster_model::ObjectKind;
+use muster_types::objects::GET_OBJECT;
 
 use super::files::FileArgument;
 use super::requests::{get, singular};
 use super::{Context, Error};
+use crate::requests::pages;
 
 pub use apply::{ApplyOptions, SiteOptions, apply_bundle, compare};
 use edit::EditOptions;
@@ -33,6 +40,7 @@ pub use export::{document, export};
 pub use list::{ListOptions, Listing, search};
 pub use poll::until;
 pub use select::Selector;
+pub use selection::{Machines, MachinesOrAll, Selection};
 use wait::WaitOptions;
 use watch::WatchOptions;
 pub use write::Mode;
@@ -42,17 +50,15 @@ use write::{PatchOptions, Target};
 #[derive(Debug, Subcommand)]
 pub enum Look {
     /// List all, or those that meet a condition.
+    #[command(alias = "ls")]
     List(ListOptions),
-    /// Show one.
-    Get {
-        /// Key, as in the first column of `list`.
-        key: String,
-    },
-    /// Delete one, or all that meet a condition.
+    /// Show all fields of one or several.
+    Get(Selection),
+    /// Delete some, or all that meet a condition.
     Delete(Target),
     /// Print changes as they happen, until you interrupt the command.
     Watch(WatchOptions),
-    /// Wait until one meets a condition, for 30 minutes or for --timeout.
+    /// Wait until they meet a condition, for 30 minutes or for --timeout.
     ///
     /// The command goes on when a node fails. The exit code is 7 if the time runs out.
     Wait(WaitOptions),
@@ -96,11 +102,34 @@ pub enum Verb {
 pub async fn look(context: &Context, resource: &str, verb: Look) -> Result<(), Error> {
     match verb {
         Look::List(options) => list::run(context, resource, &options).await,
-        Look::Get { key } => get(context, resource, &key).await,
+        Look::Get(selection) => get_selected(context, resource, &selection).await,
         Look::Delete(target) => write::delete(context, resource, target).await,
         Look::Watch(options) => watch::run(context, Some(singular(resource)), options).await,
         Look::Wait(options) => wait::run(context, resource, options).await,
     }
+}
+
+async fn get_selected(
+    context: &Context,
+    resource: &str,
+    selection: &Selection,
+) -> Result<(), Error> {
+    if let Some(key) = selection.only() {
+        return get(context, resource, key).await;
+    }
+    let mut objects = match selection.selector.condition()? {
+        Some(condition) => pages(context, search(resource, Some(&condition)), None).await?,
+        None => Vec::new(),
+    };
+    for key in &selection.keys {
+        objects.push(
+            context
+                .client
+                .json(Call::to(&GET_OBJECT, &[resource, key]))
+                .await?,
+        );
+    }
+    context.printer.object(&objects.into())
 }
 
 /// A verb on objects.

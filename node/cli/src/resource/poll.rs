@@ -15,7 +15,7 @@ const OUTAGE: Duration = Duration::from_secs(120);
 /// Looks until `look` has a result, also while nodes fail. `advice` is said if it gives up.
 pub async fn until<T>(
     advice: &str,
-    look: impl AsyncFn() -> Result<Option<T>, Error>,
+    mut look: impl AsyncFnMut() -> Result<Option<T>, Error>,
 ) -> Result<T, Error> {
     let (mut pause, mut answered) = (LOOKS.0, tokio::time::Instant::now());
     loop {
@@ -33,7 +33,7 @@ pub async fn until<T>(
                 return Err(error);
             }
         }
-        tokio::time::sleep(pause).await;
+        crate::progress::step("waiting", tokio::time::sleep(pause)).await;
         pause = (pause * 2).min(LOOKS.1);
     }
 }

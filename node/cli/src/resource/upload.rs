@@ -67,7 +67,10 @@ pub async fn run(
         uploaded.push(context.client.json(call).await?);
     }
     match uploaded.as_slice() {
-        [one] if single => context.printer.object(one),
+        [one] if single => context.printer.written(
+            one,
+            &format!("artifact {} is uploaded", crate::output::cell(one, "path")),
+        ),
         _ => context.printer.list(uploaded, columns("artifacts")),
     }
 }
@@ -130,7 +133,7 @@ pub fn bar(message: String, size: u64) -> ProgressBar {
     let template = "{msg} {wide_bar} {bytes}/{total_bytes} {bytes_per_sec} {eta}";
     let style =
         ProgressStyle::with_template(template).unwrap_or_else(|_| ProgressStyle::default_bar());
-    let bar = ProgressBar::new(size).with_style(style);
+    let bar = crate::progress::with_bar(ProgressBar::new(size).with_style(style));
     bar.set_message(crate::terminal::one_line(&message));
     bar
 }

@@ -30,6 +30,7 @@ pub async fn run(
     kinds: Option<&str>,
     options: WatchOptions,
 ) -> Result<(), Error> {
+    crate::progress::turn_off();
     let condition = Selector {
         label: options.label,
         conditions: Vec::new(),

@@ -1,6 +1,5 @@
 //! `create`, `patch` and `delete`, and the dry runs of all commands that write one thing.
 
-use std::io::{IsTerminal as _, stdout};
 use std::path::PathBuf;
 
 use clap::Args;
@@ -16,11 +15,13 @@ use muster_types::objects::{CREATE_OBJECT, DELETE_OBJECT, ObjectBody, PATCH_OBJE
 use serde_json::Value;
 
 use super::bulk::Many;
-use super::impact::{self, Said};
-use super::{diff, plan};
-use crate::confirm;
+use super::impact::Said;
+use super::selection::key_field;
+use super::{Selection, diff, plan};
+use crate::consent::Consent;
 use crate::files::{self, Contents, FileArgument};
 use crate::node_removal;
+use crate::output::cell;
 use crate::requests::{
     forced, items, list_of, matching, pages, show, singular, tell, tell_of_trial, told_in,
 };
@@ -47,7 +48,7 @@ impl Mode {
         }
     }
 
-    /// Sends a write, and prints its answer. If the answer is empty, prints `done`.
+    /// Sends a write, and prints `done` on a terminal, or else its answer.
     pub async fn write<A, B, Q>(
         self,
         context: &Context,
@@ -60,11 +61,13 @@ impl Mode {
     }
 
     fn print(self, context: &Context, answer: Value, done: &str) -> Result<(), Error> {
-        match answer {
-            answer if self.dry_run => self.print_changes(context, vec![answer]),
-            Value::Null => context.printer.done(done),
-            answer => context.printer.object(&answer),
+        if self.dry_run {
+            return self.print_changes(context, vec![answer]);
         }
+        if context.printer.is_brief() {
+            tell_of_trial(&told_in(&answer)?);
+        }
+        context.printer.written(&answer, done)
     }
 
     /// As [`Mode::write`], but people get `done` in place of the whole object.
@@ -83,42 +86,6 @@ impl Mode {
         context.printer.done(done)
     }
 
-    /// As [`Mode::write_briefly`] on a terminal. A pipe gets the whole object, because scripts read it.
-    pub async fn write_briefly_on_terminal<A, B, Q>(
-        self,
-        context: &Context,
-        call: Call<A, B, Q>,
-        done: &str,
-    ) -> Result<(), Error> {
-        match stdout().is_terminal() {
-            true => self.write_briefly(context, call, done).await,
-            false => self.write(context, call, "").await,
-        }
-    }
-
-    /// On a terminal, says which machines in use a write would harm and which OS it would erase, and asks.
-    /// Otherwise its answer says so.
-    pub async fn confirm_use<A, B, Q>(
-        self,
-        context: &Context,
-        call: Call<A, B, Q>,
-        yes: bool,
-    ) -> Result<(), Error> {
-        if self.dry_run || yes || !confirm::can_ask() {
-            return Ok(());
-        }
-        let call: Call = call.cast();
-        let foreseen = impact::preview(context, call.rehearsed())
-            .await?
-            .unwrap_or_default();
-        let said = Said::now(foreseen.hurts);
-        if !plan::erases_os(&foreseen.plan) {
-            return said.confirm();
-        }
-        plan::tell(&foreseen.plan);
-        confirm::require("Continue?")
-    }
-
     /// Prints the answers of dry runs.
     pub fn print_changes(self, context: &Context, answers: Vec<Value>) -> Result<(), Error> {
         for answer in &answers {
@@ -135,12 +102,11 @@ impl Mode {
     }
 }
 
-/// One object by its key, or many by a selector.
+/// The objects of `patch` and `delete`.
 #[derive(Debug, Args)]
 pub struct Target {
-    /// Key, as in the first column of `list`.
-    #[arg(required_unless_present = "selector", conflicts_with = "selector")]
-    pub key: Option<String>,
+    #[command(flatten)]
+    pub selection: Selection,
     /// Only if the revision of the object is still this one.
     #[arg(long, value_name = "REVISION", conflicts_with = "selector")]
     pub if_match: Option<u64>,
@@ -148,13 +114,28 @@ pub struct Target {
     #[arg(long)]
     force: bool,
     #[command(flatten)]
-    pub many: Many,
+    pub consent: Consent,
 }
 
 impl Target {
+    fn many<'a>(&'a self, resource: &'a str, verb: &'a str) -> Result<Many<'a>, Error> {
+        if self.if_match.is_some() {
+            return Err(Error::Usage(
+                "--if-match is for one object; give only one key".to_owned(),
+            ));
+        }
+        Ok(Many {
+            resource,
+            selection: &self.selection,
+            verb,
+            consent: self.consent,
+            is_disruptive: false,
+        })
+    }
+
     /// The request for the one object, if a key was given.
     fn call<A, B>(&self, endpoint: &Endpoint<A, B>, resource: &str) -> Option<Call<A, B>> {
-        let call = Call::to(endpoint, &[resource, self.key.as_deref()?]);
+        let call = Call::to(endpoint, &[resource, self.selection.only()?]);
         Some(matching(forced(call, self.force), self.if_match))
     }
 
@@ -166,14 +147,11 @@ impl Target {
         call: Call,
         done: &str,
     ) -> Result<(), Error> {
-        let mode = self.many.mode;
+        let mode = self.consent.mode;
         if mode.dry_run {
             return mode.write(context, call, done).await;
         }
-        let said = Said::before(context, resource, &call).await?;
-        if !self.many.yes {
-            said.confirm()?;
-        }
+        let said = Said::before(context, self.consent, resource, &call).await?;
         let answer = context.client.json(call).await?;
         said.tell_rest(&told_in(&answer)?);
         mode.print(context, answer, done)
@@ -201,7 +179,7 @@ pub async fn create(
 ) -> Result<(), Error> {
     let print = |answers| match mode.dry_run {
         true => mode.print_changes(context, answers),
-        false => show(context, resource, answers),
+        false => print_created(context, resource, answers),
     };
     let mut created = Vec::new();
     let written = files::objects(context, &argument.choice, resource.parse().ok()).await?;
@@ -240,10 +218,26 @@ pub async fn create(
     print(created)
 }
 
+fn print_created(context: &Context, resource: &str, objects: Vec<Value>) -> Result<(), Error> {
+    if !context.printer.is_brief() {
+        return show(context, resource, objects);
+    }
+    let done = |object| {
+        format!(
+            "{} {} is created",
+            singular(resource),
+            cell(object, key_field(resource))
+        )
+    };
+    objects
+        .iter()
+        .try_for_each(|object| context.printer.done(&done(object)))
+}
+
 pub async fn delete(context: &Context, resource: &str, target: Target) -> Result<(), Error> {
     match target
         .call(&DELETE_OBJECT, resource)
-        .zip(target.key.as_deref())
+        .zip(target.selection.only())
     {
         Some((call, key)) => {
             let mut done = format!("{} {key} is deleted", singular(resource));
@@ -263,8 +257,8 @@ pub async fn delete(context: &Context, resource: &str, target: Target) -> Result
         None => {
             let call = forced(Call::to(&BULK_DELETE, &[resource]), target.force);
             target
-                .many
-                .run(context, (resource, "delete"), call, DeleteAll {}, true)
+                .many(resource, "delete")?
+                .run(context, call, DeleteAll {})
                 .await
         }
     }
@@ -292,13 +286,18 @@ pub async fn patch(context: &Context, resource: &str, options: PatchOptions) -> 
         None => vec![("--patch".to_owned(), patch.unwrap_or_default().into_bytes())],
     };
     let call = target.call(&PATCH_OBJECT, resource);
+    let done = format!(
+        "{} {} is patched",
+        singular(resource),
+        target.selection.only().unwrap_or_default()
+    );
     if let Some(operations) = operations(&contents) {
         let for_one = "a list of operations cannot be repeated safely; to patch many objects, give the fields to set";
         let call = call.ok_or_else(|| Error::Usage(for_one.to_owned()))?;
         let call = call
             .body(&PatchBody(operations))
             .header("content-type", JSON_PATCH);
-        return target.write(context, resource, call.cast(), "").await;
+        return target.write(context, resource, call.cast(), &done).await;
     }
     let written = files::object(context, contents, resource.parse().ok()).await;
     let written = written.map_err(|error| match (error, meant) {
@@ -312,12 +311,12 @@ pub async fn patch(context: &Context, resource: &str, options: PatchOptions) -> 
         let call = forced(Call::to(&BULK_PATCH, &[resource]), target.force);
         let change = PatchAll { patch: changes };
         return target
-            .many
-            .run(context, (resource, "patch"), call, change, true)
+            .many(resource, "patch")?
+            .run(context, call, change)
             .await;
     };
     let call = call.body(&PatchBody(changes));
-    match target.write(context, resource, call.cast(), "").await {
+    match target.write(context, resource, call.cast(), &done).await {
         Err(Error::Api(error)) => Err(written.explain(Some(0), error)),
         done => done,
     }

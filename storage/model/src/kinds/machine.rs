@@ -154,7 +154,6 @@ impl Kind for Machine {
         "last_seen",
         "available",
         "in_use",
-        "status",
     ];
 
     fn key(&self) -> String {

@@ -1,0 +1,104 @@
+//! Dry run, show the plan, ask: what a command does before a write that can do harm.
+
+use clap::Args;
+use muster_client::{Call, Error as ClientError};
+use muster_types::lifecycle::PlannedMachine;
+use serde::de::DeserializeOwned;
+
+use crate::requests::warn;
+use crate::resource::{Mode, plan};
+use crate::{Context, Error, confirm};
+
+/// The flags of a command that asks before it writes.
+#[derive(Clone, Copy, Debug, Default, Args)]
+pub struct Consent {
+    /// Do not ask first.
+    #[arg(short, long)]
+    pub yes: bool,
+    #[command(flatten)]
+    pub mode: Mode,
+}
+
+/// What a person should know before a write.
+#[derive(Default)]
+pub struct Review {
+    /// What the write will do, if that alone is a reason to ask.
+    pub effects: Vec<String>,
+    pub plan: Vec<PlannedMachine>,
+    pub warnings: Vec<String>,
+    /// Whether the command needs `--yes` without a terminal. Otherwise it goes on, as scripts expect.
+    pub needs_yes: bool,
+}
+
+impl Review {
+    pub fn of(effect: String) -> Self {
+        Self {
+            effects: vec![effect],
+            ..Self::default()
+        }
+    }
+
+    fn is_harmless(&self) -> bool {
+        self.effects.is_empty() && self.warnings.is_empty() && !plan::erases_os(&self.plan)
+    }
+}
+
+impl Consent {
+    /// Whether a person is asked before a write that can do harm.
+    pub fn asks(self) -> bool {
+        !self.is_given() && confirm::can_ask()
+    }
+
+    fn is_given(self) -> bool {
+        self.yes || self.mode.dry_run
+    }
+
+    /// Shows the review and asks, unless the write is harmless.
+    pub fn ask(self, review: &Review) -> Result<(), Error> {
+        if self.is_given() || review.is_harmless() || !(review.needs_yes || confirm::can_ask()) {
+            return Ok(());
+        }
+        for effect in &review.effects {
+            eprintln!("muster: {effect}");
+        }
+        plan::tell(&review.plan);
+        warn(&review.warnings);
+        confirm::require("Continue?")
+    }
+
+    /// On a terminal: makes the dry run, and asks about what it shows. Returns the answer that the person has seen.
+    pub async fn review<A: DeserializeOwned + Default, B, Q>(
+        self,
+        context: &Context,
+        dry_run: Call<A, B, Q>,
+        describe: impl FnOnce(&A) -> Review,
+    ) -> Result<Option<A>, Error> {
+        if !self.asks() {
+            return Ok(None);
+        }
+        let answer = match context.client.ask(dry_run).await {
+            Err(ClientError::OlderNode(_)) => {
+                return self.ask(&describe(&A::default())).map(|()| None);
+            }
+            answer => answer?,
+        };
+        self.ask(&describe(&answer))?;
+        Ok(Some(answer))
+    }
+
+    /// As [`Consent::review`], for a write to one machine: says whose use it harms, and which OS it erases.
+    pub async fn review_write<A, B, Q>(
+        self,
+        context: &Context,
+        write: Call<A, B, Q>,
+        effect: Option<String>,
+    ) -> Result<(), Error> {
+        let reviewed = self.review(context, write.rehearsed(), |foreseen| Review {
+            effects: effect.into_iter().collect(),
+            plan: foreseen.plan.clone(),
+            warnings: foreseen.hurts.clone(),
+            needs_yes: false,
+        });
+        reviewed.await.map(drop)
+    }
+}

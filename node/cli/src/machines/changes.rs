@@ -1,0 +1,158 @@
+//! `muster machines cancel`, `lock`, `unlock` and `label`.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use clap::Args;
+use muster_client::Call;
+use muster_types::bulk::{BULK_LABEL_MACHINES, LabelAll};
+use muster_types::machines::{
+    CANCEL_INSTALL, LABEL_MACHINE, LOCK_MACHINE, LabelChanges, NewLock, UNLOCK_MACHINE,
+};
+
+use crate::consent::Consent;
+use crate::resource::bulk::Many;
+use crate::resource::{Machines, Selection, Selector, each};
+use crate::{Context, Error};
+
+/// The machines of a write, and whether it asks.
+#[derive(Debug, Args)]
+pub struct Targets {
+    #[command(flatten)]
+    pub machines: Machines,
+    #[command(flatten)]
+    pub consent: Consent,
+}
+
+impl Targets {
+    /// `verb` completes the sentence "this will … 3 machines".
+    pub fn many<'a>(&'a self, verb: &'a str) -> Many<'a> {
+        Many::machines(&self.machines, verb, self.consent)
+    }
+
+    /// Makes a write for each machine, also for those in maintenance. A selector chooses only those that meet `condition`.
+    /// `done` makes the answer for one machine.
+    async fn write(
+        mut self,
+        context: &Context,
+        (verb, condition): (&str, &str),
+        call: impl Fn(&str) -> Call,
+        done: impl Fn(&str) -> String,
+    ) -> Result<(), Error> {
+        if let Some(machine) = self.machines.only() {
+            return self
+                .consent
+                .mode
+                .write(context, call(machine), &done(machine))
+                .await;
+        }
+        self.machines = self.machines.narrowed(condition);
+        each::write(
+            context,
+            &self.many(verb),
+            &BTreeSet::new(),
+            async |machine| Ok(call(machine)),
+        )
+        .await
+    }
+}
+
+pub async fn cancel(context: &Context, targets: Targets) -> Result<(), Error> {
+    let call = |machine: &str| Call::to(&CANCEL_INSTALL, &[machine]).cast();
+    let done = |machine: &str| format!("the install of {machine} is cancelled");
+    targets
+        .write(
+            context,
+            ("cancel the install of", "phase in (armed, open)"),
+            call,
+            done,
+        )
+        .await
+}
+
+pub async fn lock(context: &Context, targets: Targets, reason: String) -> Result<(), Error> {
+    let lock = NewLock { reason };
+    let call = |machine: &str| Call::to(&LOCK_MACHINE, &[machine]).body(&lock).cast();
+    let done = |machine: &str| {
+        format!("{machine} is locked; `muster machines unlock {machine}` allows changes again")
+    };
+    targets
+        .write(context, ("lock", "not locked"), call, done)
+        .await
+}
+
+pub async fn unlock(context: &Context, targets: Targets) -> Result<(), Error> {
+    let call = |machine: &str| Call::to(&UNLOCK_MACHINE, &[machine]).cast();
+    targets
+        .write(context, ("unlock", "locked"), call, |machine| {
+            format!("{machine} is unlocked")
+        })
+        .await
+}
+
+/// What `label` takes. It has one name at most, because a second one could be a label without its value.
+#[derive(Debug, Args)]
+pub struct LabelOptions {
+    /// Name, UUID, MAC or IP address of the machine. Leave it out with -l or --where.
+    machine: String,
+    /// NAME=VALUE to set, NAME- to remove.
+    #[arg(required_unless_present = "selector", value_name = "LABEL", value_parser = label)]
+    labels: Vec<(String, Option<String>)>,
+    #[command(flatten)]
+    selector: Selector,
+    #[command(flatten)]
+    consent: Consent,
+}
+
+pub async fn set_labels(context: &Context, options: LabelOptions) -> Result<(), Error> {
+    let LabelOptions {
+        machine,
+        mut labels,
+        selector,
+        consent,
+    } = options;
+    if selector.is_empty() {
+        let call = Call::to(&LABEL_MACHINE, &[&machine]).body(&each_once(labels)?);
+        return consent
+            .mode
+            .write(
+                context,
+                call,
+                &format!("the labels of {machine} are changed"),
+            )
+            .await;
+    }
+    // There is no machine, so the first word is a label too.
+    labels.push(label(&machine).map_err(|why| Error::Usage(format!("`{machine}`: {why}")))?);
+    let selection = Selection {
+        keys: Vec::new(),
+        selector,
+    };
+    let change = LabelAll {
+        labels: each_once(labels)?,
+    };
+    Many::machines(&selection, "label", consent)
+        .run(context, Call::to(&BULK_LABEL_MACHINES, &[]), change)
+        .await
+}
+
+/// The labels as a map.
+fn each_once(labels: Vec<(String, Option<String>)>) -> Result<LabelChanges, Error> {
+    let mut changes = BTreeMap::new();
+    for (name, value) in labels {
+        if changes.insert(name.clone(), value).is_some() {
+            return Err(Error::Usage(format!(
+                "label `{name}` is given twice; give it only once"
+            )));
+        }
+    }
+    Ok(LabelChanges(changes))
+}
+
+/// Reads `NAME=VALUE`, or `NAME-` for a label to remove.
+fn label(text: &str) -> Result<(String, Option<String>), String> {
+    match (text.split_once('='), text.strip_suffix('-')) {
+        (Some((name, value)), _) => Ok((name.to_owned(), Some(value.to_owned()))),
+        (None, Some(name)) => Ok((name.to_owned(), None)),
+        (None, None) => Err("write NAME=VALUE to set a label, or NAME- to remove it; for several machines, use --where 'name in (A, B)'".to_owned()),
+    }
+}

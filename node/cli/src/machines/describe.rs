@@ -1,0 +1,245 @@
+//! `muster machines describe`: one machine on one screen.
+
+use muster_model::Hardware;
+use muster_types::health::{MachineFirmware, MachineHealth};
+use muster_types::lifecycle::{DiskContents, DiskState};
+use muster_types::machines::BootStep;
+use muster_types::power::Power;
+use muster_types::values::to_json;
+use serde::Deserialize;
+
+use super::{discovered, timeline};
+use crate::output::{ago, aligned, shown, table};
+use crate::overview::{self, Overview};
+use crate::requests::{if_allowed, read};
+use crate::resource::Machines;
+use crate::{Context, Error};
+
+/// The fields that a [`Description`] has beside those of its overview.
+const FIELDS: &[&str] = &[
+    "description",
+    "profiles",
+    "problems",
+    "hardware",
+    "firmware",
+    "bmc",
+];
+
+const LAST_STEPS: usize = 5;
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct Description {
+    #[serde(flatten)]
+    machine: Overview,
+    description: String,
+    profiles: Vec<String>,
+    problems: Vec<String>,
+    hardware: Option<Hardware>,
+    firmware: Option<MachineFirmware>,
+    bmc: Option<BmcLocation>,
+    last_steps: Vec<BootStep>,
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default)]
+struct BmcLocation {
+    address: String,
+    driver: Option<String>,
+}
+
+pub async fn run(context: &Context, machines: &Machines) -> Result<(), Error> {
+    let names = machines.resolve(context, "machines").await?;
+    let mut found = overview::fields_by(context, "name", &names, FIELDS).await?;
+    for machine in &mut found {
+        let name = machine["name"].as_str().unwrap_or_default();
+        let steps = if_allowed(timeline::steps(context, name).await)?.unwrap_or_default();
+        machine["last_steps"] = to_json(&steps.rchunks(LAST_STEPS).next().unwrap_or_default());
+    }
+    match (found.as_slice(), context.printer.for_programs()) {
+        ([], _) => Err(Error::NotFound("no machine matches".to_owned())),
+        ([one], true) if machines.only().is_some() => context.printer.object(one),
+        (_, true) => context.printer.object(&found.into()),
+        (_, false) => {
+            let descriptions: Vec<Description> = read(&found.into())?;
+            context.printer.text(
+                &descriptions
+                    .iter()
+                    .map(Description::text)
+                    .collect::<Vec<_>>()
+                    .join("\n"),
+            )
+        }
+    }
+}
+
+impl Description {
+    fn text(&self) -> String {
+        let lines = self
+            .lines()
+            .into_iter()
+            .filter(|(_, text)| !text.is_empty());
+        let mut text = aligned(
+            lines
+                .map(|(title, text)| vec![format!("{title}:"), text])
+                .collect(),
+        );
+        if !self.last_steps.is_empty() {
+            let rows: Vec<_> = self.last_steps.iter().map(timeline::row).collect();
+            text += &format!("\nLast steps:\n{}", table(&rows, timeline::COLUMNS));
+        }
+        text
+    }
+
+    /// Lines without a text are not shown.
+    fn lines(&self) -> Vec<(&'static str, String)> {
+        let machine = &self.machine;
+        let addresses: Vec<String> = machine.addresses().cloned().collect();
+        let lock = machine.locked.as_ref().map(|lock| {
+            sentence([
+                format!("by {}, {}", lock.by, ago(&lock.at)),
+                lock.reason.clone(),
+            ])
+        });
+        let next_boot = if machine.bootenv == muster_model::LOCAL {
+            "its disk"
+        } else {
+            &machine.bootenv
+        };
+        vec![
+            ("Name", machine.name.clone()),
+            ("Description", self.description.clone()),
+            ("Status", machine.status_with_reason()),
+            ("Problems", self.problems.join("; ")),
+            ("OS", machine.disk.as_ref().map(os).unwrap_or_default()),
+            ("Next boot", next_boot.to_owned()),
+            ("Addresses", or(addresses.join(", "), "none")),
+            ("MACs", machine.macs.join(", ")),
+            (
+                "Hardware",
+                or(
+                    self.hardware(),
+                    "unknown until it boots the discovery system",
+                ),
+            ),
+            ("Power", or(self.power(), "unknown; it has no BMC")),
+            (
+                "Health",
+                or(
+                    machine.health.as_ref().map(health).unwrap_or_default(),
+                    "unknown",
+                ),
+            ),
+            ("In use", or(machine.in_use.join("; "), "no")),
+            ("Locked", lock.unwrap_or_default()),
+            ("Labels", machine.label_list().join(", ")),
+            ("Profiles", self.profiles.join(", ")),
+            (
+                "Last seen",
+                machine.last_seen.as_ref().map_or("never".to_owned(), ago),
+            ),
+        ]
+    }
+
+    /// From discovery, or else from the BMC.
+    fn hardware(&self) -> String {
+        let serial = |serial: &str| {
+            if serial.is_empty() {
+                String::new()
+            } else {
+                format!("serial {serial}")
+            }
+        };
+        if let Some(hardware) = &self.hardware {
+            return sentence([
+                discovered::model(hardware),
+                discovered::size(hardware),
+                serial(&hardware.serial),
+            ]);
+        }
+        let model = self
+            .firmware
+            .as_ref()
+            .and_then(|firmware| firmware.model.clone());
+        let reported = self
+            .machine
+            .power
+            .as_ref()
+            .and_then(|power| power.serial.as_deref());
+        sentence([
+            model.unwrap_or_default(),
+            serial(reported.unwrap_or_default()),
+        ])
+    }
+
+    fn power(&self) -> String {
+        let place = self.bmc.as_ref().map(|bmc| match &bmc.driver {
+            Some(driver) => format!("driver {driver}, id {}", bmc.address),
+            None => format!("BMC at {}", bmc.address),
+        });
+        sentence([
+            self.machine.power.as_ref().map(power).unwrap_or_default(),
+            place.unwrap_or_default(),
+        ])
+    }
+}
+
+fn os(disk: &DiskState) -> String {
+    let (writer, when) = (
+        shown("", &disk.bootenv),
+        disk.since.as_ref().map(ago).unwrap_or_default(),
+    );
+    match disk.contents {
+        DiskContents::Os => format!("{writer}, installed {when}"),
+        DiskContents::Erased => format!("none, erased {when}"),
+        DiskContents::PartlyWritten => "its disk may be partly written".to_owned(),
+        _ => "unknown".to_owned(),
+    }
+}
+
+fn power(power: &Power) -> String {
+    let state = power
+        .state
+        .as_ref()
+        .map_or("unknown", |state| state.as_str());
+    let state = power
+        .problem
+        .as_ref()
+        .map_or(state.to_owned(), |problem| format!("unknown: {problem}"));
+    let action = power.order.as_ref().map(|order| {
+        format!(
+            "last action: {} ({}, {})",
+            order.action,
+            order.phase,
+            ago(&order.ordered_at)
+        )
+    });
+    sentence([state, action.unwrap_or_default()])
+}
+
+fn health(health: &MachineHealth) -> String {
+    sentence([
+        health
+            .status
+            .as_ref()
+            .map(ToString::to_string)
+            .unwrap_or_default(),
+        health.faults.join(", "),
+    ])
+}
+
+fn sentence(parts: impl IntoIterator<Item = String>) -> String {
+    parts
+        .into_iter()
+        .filter(|part| !part.is_empty())
+        .collect::<Vec<_>>()
+        .join("; ")
+}
+
+fn or(text: String, otherwise: &str) -> String {
+    if text.is_empty() {
+        otherwise.to_owned()
+    } else {
+        text
+    }
+}

@@ -1,0 +1,230 @@
+//! What people ask first about a machine. `list`, `describe` and the commands that wait show it.
+
+use std::collections::BTreeMap;
+
+use muster_client::{Call, Error as ClientError};
+use muster_model::state::MachineStatus;
+use muster_types::health::MachineHealth;
+use muster_types::lifecycle::{DiskContents, DiskState};
+use muster_types::machines::{Install, Lock};
+use muster_types::objects::{GET_OBJECT, SEARCH};
+use muster_types::power::Power;
+use muster_types::selector::quoted;
+use muster_types::values::Time;
+use serde::Deserialize;
+use serde_json::{Value, json};
+
+use crate::output::{Layout, friendly, plain};
+use crate::requests::{pages, read};
+use crate::{Context, Error};
+
+const FIELDS: &str = "name,uuid,macs,labels,bootenv,available,address,addresses6,last_seen,install,locked,in_use,power,health";
+
+/// The fields that nodes of 0.6.0 lack.
+const STATUS_FIELDS: &str = "status,status_reason,disk";
+
+/// How many machines one search names.
+const KEYS_PER_SEARCH: usize = 50;
+
+/// A machine. What the user may not read is empty.
+#[derive(Clone, Default, PartialEq, Deserialize)]
+#[serde(default)]
+pub struct Overview {
+    pub name: String,
+    pub uuid: String,
+    pub macs: Vec<String>,
+    pub labels: BTreeMap<String, String>,
+    pub bootenv: String,
+    available: Option<bool>,
+    pub address: Option<String>,
+    pub addresses6: Vec<String>,
+    pub last_seen: Option<Time>,
+    pub install: Option<Install>,
+    pub locked: Option<Lock>,
+    pub in_use: Vec<String>,
+    pub power: Option<Power>,
+    pub health: Option<MachineHealth>,
+    status: Option<String>,
+    status_reason: Option<String>,
+    pub disk: Option<DiskState>,
+}
+
+impl Overview {
+    /// Nodes of 0.6.0 have only the phase of the last install.
+    pub fn status(&self) -> String {
+        self.status.clone().unwrap_or_else(|| {
+            friendly(
+                "phase",
+                &self.install.as_ref().map(|install| &install.phase),
+            )
+        })
+    }
+
+    pub fn reason(&self) -> Option<&str> {
+        self.status_reason
+            .as_deref()
+            .or_else(|| self.install.as_ref()?.why.as_deref())
+    }
+
+    pub fn status_with_reason(&self) -> String {
+        self.reason().map_or_else(
+            || self.status(),
+            |reason| format!("{} ({reason})", self.status()),
+        )
+    }
+
+    fn is(&self, status: MachineStatus) -> bool {
+        self.status() == status.word()
+    }
+
+    pub fn has_failed(&self) -> bool {
+        self.is(MachineStatus::Failed)
+    }
+
+    pub fn addresses(&self) -> impl Iterator<Item = &String> {
+        self.address.iter().chain(&self.addresses6)
+    }
+
+    pub fn label_list(&self) -> Vec<String> {
+        self.labels
+            .iter()
+            .map(|(name, value)| format!("{name}={value}"))
+            .collect()
+    }
+
+    /// The OS that it has, or else the one that it is getting.
+    fn os(&self) -> Option<&String> {
+        let on_disk = self
+            .disk
+            .as_ref()
+            .filter(|disk| disk.contents == DiskContents::Os);
+        let coming = self
+            .install
+            .as_ref()
+            .filter(|install| install.ended_at.is_none() || self.is(MachineStatus::Installed));
+        on_disk
+            .and_then(|disk| disk.bootenv.as_ref())
+            .or(coming.map(|install| &install.bootenv))
+    }
+
+    /// What needs attention, and who uses it.
+    fn notes(&self) -> String {
+        let other_os = self.install.as_ref().is_some_and(|install| {
+            install.ended_at.is_none() && Some(&install.bootenv) != self.os()
+        });
+        let needs_reason = other_os
+            || self.has_failed()
+            || self.is(MachineStatus::Maintenance)
+            || self.is(MachineStatus::Netboot);
+        let notes = [
+            self.reason().filter(|_| needs_reason),
+            self.locked.as_ref().map(|_| "locked"),
+            (self.available == Some(false)).then_some("invalid"),
+        ];
+        notes
+            .into_iter()
+            .flatten()
+            .chain(self.in_use.iter().map(String::as_str))
+            .collect::<Vec<_>>()
+            .join("; ")
+    }
+
+    fn row(&self) -> Value {
+        // What a BMC has said last may no longer be true if it does not answer.
+        let power = self.power.as_ref().map(|power| {
+            power
+                .state
+                .as_ref()
+                .filter(|_| power.problem.is_none())
+                .map_or("unknown", |state| state.as_str())
+        });
+        json!({
+            "name": self.name, "status": self.status(), "os": self.os(), "power": power,
+            "health": self.health.as_ref().map(|health| &health.status),
+            "address": self.address, "addresses6": self.addresses6, "last_seen": self.last_seen,
+            "macs": self.macs, "bootenv": self.bootenv, "labels": self.label_list(), "notes": self.notes(),
+        })
+    }
+}
+
+/// The machines that a search finds, with the fields of an [`Overview`] and with `further` ones. Empty fields are left out.
+pub async fn fields<A, B, Q>(
+    context: &Context,
+    search: Call<A, B, Q>,
+    further: &[&str],
+) -> Result<Vec<Value>, Error> {
+    let search: Call = search.cast();
+    let with = |fields: &[&str]| {
+        search
+            .clone()
+            .query("fields", [fields, further].concat().join(","))
+    };
+    let mut machines = match pages(context, with(&[FIELDS, STATUS_FIELDS]), None).await {
+        Err(Error::Api(ClientError::Problem {
+            status: 400 | 422, ..
+        })) => pages(context, with(&[FIELDS]), None).await?,
+        machines => machines?,
+    };
+    for machine in machines.iter_mut().filter_map(Value::as_object_mut) {
+        machine.retain(|_, value| !value.is_null());
+    }
+    Ok(machines)
+}
+
+/// As [`fields`], for the machines whose `name` or `uuid` is one of these.
+pub async fn fields_by(
+    context: &Context,
+    field: &str,
+    keys: &[String],
+    further: &[&str],
+) -> Result<Vec<Value>, Error> {
+    let mut machines = Vec::new();
+    for some in keys.chunks(KEYS_PER_SEARCH) {
+        let values: Vec<String> = some.iter().map(|key| quoted(key)).collect();
+        let search = Call::to(&SEARCH, &["machines"])
+            .newer()
+            .query("where", format!("{field} in ({})", values.join(",")));
+        machines.extend(fields(context, search, further).await?);
+    }
+    Ok(machines)
+}
+
+/// The machines whose `name` or `uuid` is one of these.
+pub async fn by(context: &Context, field: &str, keys: &[String]) -> Result<Vec<Overview>, Error> {
+    fields_by(context, field, keys, &[])
+        .await?
+        .iter()
+        .map(read)
+        .collect()
+}
+
+/// The machine with this name, UUID, MAC or address.
+pub async fn of_key(context: &Context, key: &str) -> Result<Overview, Error> {
+    let machine = context
+        .client
+        .json(Call::to(&GET_OBJECT, &["machines", key]))
+        .await?;
+    let found = by(context, "name", &[plain(&machine["name"])]).await?.pop();
+    found.ok_or_else(|| Error::NotFound(format!("machine `{key}` does not exist")))
+}
+
+/// The table of `muster machines list`.
+pub async fn print_list<A, B, Q>(context: &Context, search: Call<A, B, Q>) -> Result<(), Error> {
+    let machines: Vec<Overview> = read(&fields(context, search, &[]).await?.into())?;
+    let mut columns = vec![
+        "name",
+        "status",
+        "os",
+        "power",
+        "health",
+        "address",
+        "last_seen",
+    ];
+    if Layout::chosen().is_wide {
+        columns.extend(["macs", "bootenv", "labels"]);
+    }
+    columns.push("notes");
+    context
+        .printer
+        .list(machines.iter().map(Overview::row).collect(), &columns)
+}

@@ -1,0 +1,258 @@
+//! The views and the commands that operators use every day. curl plays the installers.
+
+use std::fs;
+
+use serde_json::Value;
+
+use crate::process::workstation::{Site, Terminal, Workstation};
+use crate::process::{Operator, said};
+
+const SITE: &str = "
+- {kind: bootenv, name: os, installs: true, kernel: kernel, kernel_args: 'url={{ machine.url }} token={{ machine.token }}'}
+- {kind: bootenv, name: live, kernel: kernel}
+- {kind: profile, name: global, params: {admin-user: ops}}
+- {kind: machine, name: web1, macs: ['52:54:00:00:01:01'], labels: {rack: r1}}
+- {kind: machine, name: web2, macs: ['52:54:00:00:01:02'], labels: {rack: r1}}
+";
+
+const REASON: &str =
+    "2 disks found, and neither of them is named by a param of this machine; set install-disk";
+
+struct Rack {
+    desk: Workstation,
+    site: Site,
+}
+
+impl Rack {
+    fn new() -> Self {
+        let desk = Workstation::new();
+        let site = desk.site("lab");
+        desk.done(&site.login);
+        fs::write(desk.path("kernel"), "kernel").unwrap();
+        desk.done("artifacts upload kernel --path kernel");
+        Operator::of(&site.dir).apply(SITE);
+        Self { desk, site }
+    }
+
+    /// The machine `webNUMBER` boots its installer, which reports `done` or `failed`.
+    fn boot(&self, number: u8, status: &str) {
+        let curl = |arguments: &[&str]| {
+            let output = self
+                .desk
+                .program("curl")
+                .arg("-fsS")
+                .args(arguments)
+                .output()
+                .unwrap();
+            assert!(output.status.success(), "{output:?}");
+            said(&output)
+        };
+        let port = &self.site.record["boot_port"];
+        let script = curl(&[&format!(
+            "http://127.0.0.1:{port}/boot.ipxe?mac=52:54:00:00:01:0{number}"
+        )]);
+        let argument = |name| {
+            script
+                .split_whitespace()
+                .find_map(|word| word.strip_prefix(name))
+                .expect(&script)
+        };
+        let bearer = format!("Authorization: Bearer {}", argument("token="));
+        curl(&[
+            "-H",
+            &bearer,
+            "-d",
+            REASON,
+            &format!("{}/report?status={status}", argument("url=")),
+        ]);
+    }
+
+    fn start(&self, line: &str) -> Terminal {
+        self.desk.terminal(&format!("muster machines {line}"))
+    }
+
+    fn json(&self, line: &str) -> Value {
+        let output = self
+            .desk
+            .command(&format!("machines {line} -o json"))
+            .output()
+            .unwrap();
+        serde_json::from_slice(&output.stdout).expect(line)
+    }
+
+    fn names(&self, condition: &str) -> String {
+        self.desk
+            .done(&format!("machines list -o name --where {condition}"))
+    }
+}
+
+fn words(text: &str) -> String {
+    text.split_whitespace().collect::<Vec<_>>().join(" ")
+}
+
+#[test]
+#[ignore = "needs script, for a terminal"]
+fn one_command_adds_a_machine_and_ends_with_its_ssh_command() {
+    let rack = Rack::new();
+    let line = "install web3 --mac 52:54:00:00:01:03 --bootenv os --wait";
+    rack.desk.check(
+        &format!("machines {line} --timeout 3s"),
+        7,
+        "install of os requested",
+    );
+    let resumed = rack.start(line);
+    resumed.shows("this install was requested");
+    rack.boot(3, "done");
+    for part in ["boot script sent: os, attempt 1", "installed", "ssh ops@"] {
+        resumed.shows(part);
+    }
+    assert_eq!(resumed.exit_code(), 0);
+
+    let mut again = rack.start(line);
+    assert!(again.shows("[y/N]").contains("loses its OS: web3"));
+    again.press("n\n");
+    assert_eq!(again.exit_code(), 1);
+    assert_eq!(rack.names("status=installed"), "web3\n");
+}
+
+#[test]
+#[ignore = "needs script, for a terminal"]
+fn the_reason_of_a_failed_install_is_in_every_view() {
+    let rack = Rack::new();
+    let install = rack.start("install -l rack=r1 --bootenv os --attempts 1 --wait --yes");
+    install.shows("web2  requested");
+    rack.boot(1, "done");
+    rack.boot(2, "failed");
+    install.shows("# web1");
+    install.shows(REASON);
+    assert_eq!(install.exit_code(), 6);
+
+    let wait = rack.start("wait web2 --for status=pending");
+    wait.shows(&format!("web2: failed (os: {REASON}); still waiting"));
+    for view in ["list", "describe web2", "timeline web2", "boots"] {
+        rack.desk.check(&format!("machines {view}"), 0, REASON);
+        let narrow = rack.desk.terminal(&format!(
+            "sh -c 'stty cols 100; muster machines {view}; echo END'"
+        ));
+        let screen = narrow.shows("END");
+        assert!(screen.contains("install-disk"), "{screen}");
+        assert!(
+            screen.lines().all(|line| line.chars().count() <= 100),
+            "{screen}"
+        );
+    }
+    rack.desk.done("machines install web2 --bootenv os");
+    assert_eq!(wait.exit_code(), 0);
+}
+
+#[test]
+fn people_get_statuses_and_programs_the_released_columns() {
+    let rack = Rack::new();
+    let desk = &rack.desk;
+    desk.done("machines install web1 --bootenv os");
+    desk.done("machines lock web2 --reason database");
+    let rows = "web1 pending os - - - - - web2 unknown - - - - - locked";
+    assert_eq!(
+        words(&desk.done("machine ls -l rack=r1")),
+        format!("NAME STATUS OS POWER HEALTH ADDRESS SEEN NOTES {rows}")
+    );
+    assert_eq!(
+        words(&desk.done("machines list -l rack=r1 --no-headers")),
+        rows
+    );
+    desk.check("machines list -o wide", 0, "52:54:00:00:01:02");
+    desk.check(
+        "machines list -o csv",
+        0,
+        "name,address,macs,bootenv,phase,locked,last_seen,available,in_use\n",
+    );
+    desk.check(
+        "machines timeline web1 -o csv",
+        0,
+        "at,node,fact,boots,attempt,address,name,path,phase,why,times\n",
+    );
+    let text = words(&desk.done("machines describe web1 web2"));
+    for part in [
+        "Status: pending (os, at its next network boot)",
+        "it has no BMC",
+        "ago; database",
+        "Labels: rack=r1",
+    ] {
+        assert!(text.contains(part), "no {part:?} in {text}");
+    }
+}
+
+#[test]
+fn writes_take_several_names_or_a_selector() {
+    let rack = Rack::new();
+    for machines in ["web1 web2 52:54:00:00:01:02", "-l rack=r1 --yes"] {
+        for (command, condition, expected) in [
+            ("install --bootenv os", "status=pending", "web1\nweb2\n"),
+            ("cancel", "status=pending", ""),
+            ("lock", "locked", "web1\nweb2\n"),
+            ("unlock", "locked", ""),
+            ("boot --bootenv live", "bootenv=live", "web1\nweb2\n"),
+            ("patch -p {\"bootenv\":\"local\"}", "bootenv=live", ""),
+            ("offer --pool ci", "claim", "web1\nweb2\n"),
+            ("withdraw", "claim", ""),
+        ] {
+            rack.desk.done(&format!("machines {command} {machines}"));
+            assert_eq!(rack.names(condition), expected, "{command} {machines}");
+        }
+    }
+}
+
+#[test]
+fn a_typo_a_dry_run_and_an_unconfirmed_selector_write_nothing() {
+    let Rack { desk, site: _site } = Rack::new();
+    let before = desk.done("export");
+    desk.check("machines install web1 wbe2 --bootenv image", 3, "wbe2");
+    desk.check("machines install wbe2 --bootenv image", 3, "--mac");
+    desk.check("machines delete web1 wbe2", 3, "wbe2");
+    desk.check("machines boot -l rack=r1 --bootenv live", 2, "--yes");
+    desk.check(
+        "machines install web1 web2 --bootenv os --dry-run",
+        0,
+        "would be requested",
+    );
+    assert_eq!(desk.done("export"), before);
+}
+
+#[test]
+fn a_selector_without_a_match_releases_no_machine_of_its_holder() {
+    let rack = Rack::new();
+    rack.desk.done("machines offer web1 web2 --pool ci");
+    rack.desk
+        .done("machines claim --pool ci --holder db --count 2");
+    for command in ["release", "rebuild --bootenv os"] {
+        rack.desk.check(
+            &format!("machines {command} --holder db -l rack=r2 --yes"),
+            3,
+            "no machine matches",
+        );
+    }
+    rack.desk.check("machines release -l rack=r1", 2, "--yes");
+    assert_eq!(
+        rack.json("release --where name=web2 --yes")[0]["machine"],
+        "web2"
+    );
+    assert_eq!(rack.names("claim.phase=held"), "web1\n");
+}
+
+#[test]
+fn one_name_gives_an_object_and_anything_else_a_list() {
+    let rack = Rack::new();
+    for command in ["get", "describe", "wait --for exists"] {
+        assert_eq!(rack.json(&format!("{command} web1"))["name"], "web1");
+        assert_eq!(
+            rack.json(&format!("{command} web1 web2"))[1]["name"],
+            "web2"
+        );
+        assert_eq!(
+            rack.json(&format!("{command} --where name=web1"))[0]["name"],
+            "web1"
+        );
+    }
+    assert_eq!(rack.json("params web1")[0].get("machine"), None);
+    assert_eq!(rack.json("params -l rack=r1")[1]["machine"], "web2");
+}
