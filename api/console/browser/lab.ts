@@ -1,12 +1,13 @@
-// What the scripts of this folder share: the lab of `chaos-tests/src/clients/browser.rs`, and a Chromium in it.
+// What the scripts of this folder share: the lab of `chaos-tests/src/clients/browser.rs`, and a browser in it.
 
 import assert from 'node:assert/strict';
-import { execFileSync } from 'node:child_process';
-import { X509Certificate, createHash, randomUUID } from 'node:crypto';
+import { createHash, randomUUID } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import { AxeBuilder } from '@axe-core/playwright';
-import { chromium, type Browser, type BrowserContextOptions, type Page } from 'playwright-core';
+import type { Browser, BrowserContextOptions, Page } from 'playwright-core';
+import { takeSavedFile } from './downloads';
+import { IS_FIREFOX, launch } from './launch';
 
 const { CONSOLE_URL = '', CONSOLE_DATA_DIR = '', CONSOLE_FAILURES = '' } = process.env;
 export const HOME = CONSOLE_URL;
@@ -16,6 +17,8 @@ export const MARKUP = '<img src=x onerror=alert(1)>';
 
 /** Long enough for a busy host; never a limit that a story proves. */
 export const PATIENCE_MS = 60_000;
+/** How Chromium and Firefox log a request that has failed. */
+const FAILED_REQUEST = /^(Failed to load resource|Access to fetch|Cross-Origin Request Blocked)/;
 const MEMBER = /^https:\/\/10\.77\.0\.1[123]:8092\//;
 
 const answers = createInterface({ input: process.stdin })[Symbol.asyncIterator]();
@@ -51,6 +54,12 @@ export const addUser = (name: string, roles: string[]) =>
 export async function report(mac: string, hardware: object) {
   const body = JSON.stringify({ mac, secret: `agent ${mac}`, hardware });
   const answer = await fetch(`${HOME}/agent/v1/report`, { method: 'POST', headers: { connection: 'close' }, body });
+  assert.ok(answer.ok, await answer.text());
+}
+
+/** Asks for the boot script, as iPXE does. */
+export async function askForScript(mac: string) {
+  const answer = await fetch(`http://${new URL(HOME).hostname}:8091/boot.ipxe?mac=${mac}`);
   assert.ok(answer.ok, await answer.text());
 }
 
@@ -130,23 +139,9 @@ export async function describeFailure(name: string, error: unknown): Promise<str
   return lines.join('\n');
 }
 
-const keyHash = (pem: string) =>
-  createHash('sha256')
-    .update(new X509Certificate(pem).publicKey.export({ type: 'spki', format: 'der' }))
-    .digest('base64');
-
-/** Runs a script with a Chromium that trusts the site's authority and these certificates. */
+/** Runs a script with a browser that trusts the site's CA and these certificates. */
 export async function withBrowser(script: (browser: Browser) => Promise<void>, certificates: string[] = []) {
-  const trusted = [readFileSync(`${CONSOLE_DATA_DIR}/ca.pem`, 'utf8'), ...certificates].map(keyHash);
-  const browser = await chromium.launch({
-    executablePath: execFileSync('sh', ['-c', 'command -v chromium'], { encoding: 'utf8' }).trim(),
-    args: [
-      '--disable-gpu',
-      '--disable-quic',
-      '--no-proxy-server',
-      `--ignore-certificate-errors-spki-list=${trusted.join()}`,
-    ],
-  });
+  const browser = await launch([readFileSync(`${CONSOLE_DATA_DIR}/ca.pem`, 'utf8'), ...certificates]);
   try {
     await script(browser);
   } catch (error) {
@@ -177,12 +172,13 @@ export class Tab {
   ) {
     const { faults } = opener ?? this;
     tabs.push(this);
-    page.on('pageerror', (error) => faults.push(error.stack ?? error.message));
+    const note = (text: string) => {
+      const isExpected = FAILED_REQUEST.test(text) && [this, opener].some((tab) => tab?.expected?.test(text));
+      if (!isExpected) faults.push(text);
+    };
+    page.on('pageerror', (error) => note(error.stack ?? error.message));
     page.on('console', (message) => {
-      const text = `${message.text()} ${message.location().url}`;
-      const isExpected =
-        text.startsWith('Failed to load resource') && [this, opener].some((it) => it?.expected?.test(text));
-      if (['error', 'warning'].includes(message.type()) && !isExpected) faults.push(text);
+      if (['error', 'warning'].includes(message.type())) note(`${message.text()} ${message.location().url}`);
     });
   }
 
@@ -194,7 +190,12 @@ export class Tab {
   }
 
   static async open(browser: Browser, options: BrowserContextOptions = {}): Promise<Tab> {
-    const context = await browser.newContext({ viewport: { width: 1440, height: 900 }, timezoneId: 'UTC', ...options });
+    const context = await browser.newContext({
+      viewport: { width: 1440, height: 900 },
+      timezoneId: 'UTC',
+      ignoreHTTPSErrors: IS_FIREFOX,
+      ...options,
+    });
     context.setDefaultTimeout(Tab.patienceMs);
     const tab = new Tab(await context.newPage());
     context.on('request', (request) => {
@@ -238,6 +239,19 @@ export class Tab {
     await place.getByRole('button', options).or(place.getByRole('link', options)).first().click();
   }
 
+  /** Presses a button in the menu of a machine. */
+  async acts(name: string) {
+    await this.press('Actions');
+    await this.press(name);
+  }
+
+  /** Presses a button, and returns the file that the browser saves. */
+  async downloads(button: string | RegExp) {
+    if (IS_FIREFOX) return this.press(button).then(() => takeSavedFile(Tab.patienceMs));
+    const [file] = await Promise.all([this.page.waitForEvent('download'), this.press(button)]);
+    return { name: file.suggestedFilename(), text: readFileSync(await file.path(), 'utf8') };
+  }
+
   async sees(text: string | RegExp) {
     await this.page.getByText(text).filter({ visible: true }).first().waitFor();
   }
@@ -245,7 +259,7 @@ export class Tab {
   /** Confirms the plan that is shown, after its difference and its command. */
   async confirms(verb: string, ...shown: string[]) {
     const dialog = this.page.getByRole('dialog').filter({ hasText: 'The same on the command line' });
-    for (const text of shown) await dialog.getByText(text).first().waitFor();
+    for (const text of shown) await dialog.getByText(text).filter({ visible: true }).first().waitFor();
     await dialog.getByRole('button', { name: verb, exact: true }).click();
     await dialog.waitFor({ state: 'detached' });
   }

@@ -38,7 +38,7 @@ async function scrolls(tab: Tab) {
 }
 
 async function sorts(tab: Tab) {
-  for (const name of ['State', 'Address', 'MAC', 'Labels', 'Name', 'Name']) {
+  for (const name of ['Status', 'Address', 'MAC', 'Labels', 'Name', 'Name']) {
     const head = tab.page.getByRole('columnheader').getByRole('button', { name, exact: true });
     console.log(`sorting by ${name} takes`, await timeOf(head), 'ms');
   }

@@ -21,6 +21,10 @@ const EVERYWHERE = {
 const NORMAL = {
   ...EVERYWHERE,
   addresses: '/console/addresses/lab?address=10.77.0.112',
+  machines: '/console/machines?group=labels.rack',
+  discovered: '/console/discovered',
+  faulty: '/console/machines/r1-m03',
+  boot: '/console/machines/r2-m09?tab=boot',
   machine: '/console/machines/r2-m09',
   files: '/console/machines/r2-m03?tab=files',
   params: '/console/machines/r2-m03?tab=params',
@@ -42,7 +46,6 @@ const OTHERS = {
   sorted: '/console/machines?q=frankfurt&sort=-mac',
   rack: '/console/machines?q=rack%3Dr1',
   hardware: '/console/machines/found-1?tab=hardware',
-  discovered: '/console/discovered',
   import: '/console/import',
   job: '/console/jobs/1',
   log: '/console/jobs/1?of=found-1&step=1',
@@ -58,12 +61,12 @@ const OTHERS = {
   'failed-job': '/console/machines/found-1',
 };
 
-/** The page of each dialog, and the button that opens it. */
+/** The page of each dialog, and the buttons that open it. */
 const DIALOGS = {
   controller: [NORMAL.machine, 'Add BMC…'],
-  rename: [NORMAL.machine, 'Rename…'],
-  rescue: [OTHERS['long-name'], 'Boot rescue…'],
-  accept: [OTHERS.discovered, 'Accept…'],
+  rename: [NORMAL.machine, 'Actions', 'Rename…'],
+  rescue: [OTHERS['long-name'], 'Actions', 'Boot rescue…'],
+  accept: [NORMAL.discovered, 'Accept…'],
   'run-any': [NORMAL.jobs, 'Run…'],
   drain: [NORMAL.site, 'Drain…'],
   copy: [NORMAL.template, 'Copy…'],
@@ -84,8 +87,8 @@ async function takeWidths(tab: Tab, folder: string, name: string) {
   }
 }
 
-async function takeDialog(tab: Tab, folder: string, name: string, button: string) {
-  await tab.press(button);
+async function takeDialog(tab: Tab, folder: string, name: string, ...buttons: string[]) {
+  for (const button of buttons) await tab.press(button);
   await takeWidths(tab, folder, name);
   await tab.press('Close');
 }
@@ -103,9 +106,9 @@ async function takeWholePages(tab: Tab, folder: string) {
   await tab.page.getByLabel('What to find').fill('r2');
   await takeWidths(tab, folder, 'search');
   await tab.press('Close');
-  for (const [name, [path, button]] of Object.entries(DIALOGS)) {
+  for (const [name, [path, ...buttons]] of Object.entries(DIALOGS)) {
     await tab.go(path);
-    await takeDialog(tab, folder, name, button);
+    await takeDialog(tab, folder, name, ...buttons);
   }
 }
 

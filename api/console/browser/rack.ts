@@ -1,7 +1,7 @@
 // A part of the story: a new rack comes with a sheet, is switched on and discovered, and is installed.
 
 import assert from 'node:assert/strict';
-import { BMC_PASSWORD, busy, controllerOf, running } from './controllers';
+import { BMC_PASSWORD, addBmc, busy, controllerOf, running } from './controllers';
 import { MARKUP, api, report as reportHardware, type Tab } from './lab';
 
 const mac = (slot: number) => `52:54:00:09:00:0${slot}`;
@@ -63,7 +63,7 @@ export async function switchesMachines(tab: Tab) {
   await tab.sees('cancelled it');
   running.delete('r9-1');
   busy.clear();
-  await tab.press('Ask it now');
+  await tab.press('Refresh');
   await tab.page.getByRole('status', { name: 'Power' }).getByText('Off', { exact: true }).waitFor();
   await tab.isAccessible();
 
@@ -133,8 +133,7 @@ export async function acceptsMachines(tab: Tab) {
 }
 
 export async function installsByPower(tab: Tab) {
-  const bmc = { address: controllerOf('r9-3'), user: 'root', password: BMC_PASSWORD, accept_certificate: true };
-  await api('PUT', '/machines/r9-3/bmc', bmc);
+  await addBmc('r9-3');
   await api('PATCH', '/machines/r9-3', { params: { 'install-disk': { size: 'largest' } } });
   await tab.press('Install…');
   await tab.page.getByRole('radio', { name: /lab-install/ }).check();
@@ -142,6 +141,7 @@ export async function installsByPower(tab: Tab) {
   await tab.page.getByLabel('Boot it from the network through its BMC').check();
   await tab.isAccessible();
   await tab.press('Install…');
+  await tab.page.getByText('Show the diff').click();
   await tab.confirms('Install', 'power action to be requested: netboot', '--bootenv lab-install --power');
   await tab.sees('It has not yet asked a node what to boot.');
   await tab.sees('serial S4EV2-5');

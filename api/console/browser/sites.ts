@@ -1,6 +1,7 @@
 // The sites of which `pictures.ts` takes pictures.
 
-import { agentOf, api, discovering, lab, report, type Tab } from './lab';
+import { addBmc, faulty, running } from './controllers';
+import { agentOf, api, askForScript, discovering, lab, report, type Tab } from './lab';
 
 const SUBNET = {
   kind: 'subnet',
@@ -9,6 +10,17 @@ const SUBNET = {
   pools: ['10.77.0.100-10.77.0.133'],
   routers: ['10.77.0.1'],
 };
+
+/** Gives the first rack its BMCs, of which one reports a fault. */
+async function addBmcs() {
+  faulty.add('r1-m03');
+  const { items } = await api<{ items: { name: string; locked?: object }[] }>('GET', '/machines');
+  for (const { name } of items.filter((machine) => machine.name.startsWith('r1-') && !machine.locked)) {
+    running.add(name);
+    await addBmc(name);
+    await api('GET', `/machines/${name}/health?fresh=true`);
+  }
+}
 
 /** Adds 36 machines in three racks, some of which are being installed, are late or have failed. */
 export async function addRacks(tab: Tab) {
@@ -26,6 +38,8 @@ export async function addRacks(tab: Tab) {
   }
   await late.waitFor();
   await api('PATCH', '/settings/cluster', { boot_stall_secs: 900 });
+  await addBmcs();
+  await askForScript('3c:ec:ef:41:7a:10');
 }
 
 const macOf = (group: string, number: number) =>

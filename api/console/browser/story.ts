@@ -19,6 +19,7 @@ const PAGES = [
   '',
   'machines',
   'machines/web1',
+  'machines/web1?tab=boot',
   'machines/web1?tab=history',
   'machines/r9-1',
   'machines/r9-3?tab=hardware',
@@ -66,6 +67,7 @@ async function describesTheSite(tab: Tab) {
   await tab.press('Set up the site');
   await tab.page.getByRole('radio', { name: /10.77.0.0\/24.*No other DHCP server/ }).check();
   await tab.page.getByRole('radio', { name: 'full mode', checked: true }).waitFor();
+  await tab.page.getByRole('radio', { name: 'Wait until you add them', checked: true }).waitFor();
   await fill('Name of the subnet', 'lab');
   await fill('Address pool (first-last)', '10.77.0.100-10.77.0.199');
   await tab.press('Show the site file');
@@ -135,6 +137,7 @@ async function ordersAnInstall(tab: Tab) {
     .getByRole('listitem')
     .filter({ hasText: /Kernel.*lab-install\/vmlinuz.*by n\d/s })
     .waitFor();
+  await tab.press('Boot');
   await tab.sees(`${MAC} is up`);
   await tab.isAccessible();
 }
@@ -163,7 +166,7 @@ async function survivesItsNodes(tab: Tab) {
   await tab.go('/console/machines/web1');
   tab.expected = /net::ERR_|status of 50[34]/;
   for (const fault of ['kill', 'pause', 'cut']) {
-    await tab.press('Label…');
+    await tab.acts('Label…');
     await tab.page.getByLabel('Labels').fill(`survived=${fault}`);
     const node = await present();
     await lab(`${fault} ${node}`);
@@ -208,7 +211,7 @@ async function cancelsAndLeaves(tab: Tab) {
   await tab.press('Add a user…');
   await tab.page.getByLabel('Name').fill('vera');
   await tab.page.getByLabel('viewer').check();
-  for (const label of ['Password', 'Once more'])
+  for (const label of ['Password', 'Confirm password'])
     await tab.page.getByLabel(label, { exact: true }).fill(VIEWER_PASSWORD);
   await tab.press('Review…');
   await tab.confirms('Create', 'muster users add vera --roles viewer');
@@ -238,7 +241,7 @@ async function aViewerOnlyLooks(browser: Browser) {
     await tab.go(page ? `/console/${page}` : '/');
     await tab.isAccessible();
     const buttons = tab.page.getByRole('main').locator('button:not(.chip, .sort), a.button');
-    const offered = await buttons.allTextContents();
+    const offered = await buttons.filter({ visible: true }).allTextContents();
     assert.deepEqual(
       offered.filter((it) => !/Show|Look up|Copy|my password/.test(it)),
       [],
@@ -273,7 +276,7 @@ async function anOperatorSignsOn(browser: Browser) {
   await tab.sees('· locked');
   await tab.go('/console/machines/r9-2');
   await tab.sees('does not have the permission power on machines');
-  assert.equal(await tab.page.getByRole('button', { name: /Power|Ask it/ }).count(), 0);
+  assert.equal(await tab.page.getByRole('button', { name: /Power|Refresh/ }).count(), 0);
   await tab.close();
 }
 

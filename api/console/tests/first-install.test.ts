@@ -3,7 +3,7 @@
 import { expect, test } from 'vitest';
 import type { Schema } from '../src/api/types';
 import { diskChoices, paramsOf } from '../src/pages/install/params';
-import { answersOf, dangerOf, formOf } from '../src/pages/setup/answers';
+import { answersOf, dangerOf, formOf, unknownBootenvOf } from '../src/pages/setup/answers';
 import type { Hardware } from '../src/site/hardware';
 
 const suggested: Schema['SiteAnswers'] = {
@@ -29,6 +29,13 @@ test('full mode is dangerous unless a probe has found no DHCP server', () => {
   expect(dangerOf(routed, 'full')).toContain('10.0.0.1');
   expect(dangerOf({ ...quiet, probe_error: 'not permitted' }, 'full')).toContain('could not check');
   expect([dangerOf(quiet, 'full'), dangerOf(routed, 'proxy')]).toEqual([undefined, undefined]);
+});
+
+test('unknown machines boot their disk beside a router, unless somebody has chosen otherwise', () => {
+  const decided = { interface: 'eth0', address: '10.0.0.5', dhcp_servers: [], suggested };
+  const open = { ...decided, asks_about_unknown: true };
+  expect([unknownBootenvOf(open, 'proxy'), unknownBootenvOf(open, 'full')]).toEqual(['local', 'hold']);
+  expect([unknownBootenvOf(open, 'proxy', 'hold'), unknownBootenvOf(decided, 'proxy')]).toEqual(['hold', undefined]);
 });
 
 test('an OS has the params that its templates and their hooks read', () => {

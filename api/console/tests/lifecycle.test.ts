@@ -7,7 +7,7 @@ import { release } from '../src/change/claims';
 import { install } from '../src/change/machines';
 import { sparing } from '../src/change/maintenance';
 import { filtered } from '../src/site/filter';
-import { detailOf, installedOs, stateOf, type Machine } from '../src/site/machine';
+import { detailOf, installedOs, stateOf, statesOf, type Machine } from '../src/site/machine';
 
 vi.hoisted(() => {
   const plain = (value: unknown) => value;
@@ -22,7 +22,7 @@ afterEach(() => vi.restoreAllMocks());
 
 const DRY = { isDry: true, force: false };
 const SKIPPED = { machine: 'sick', effect: 'skipped', detail: 'it is in maintenance' };
-const machine = (fields: object) => ({ name: 'm', uuid: 'u', bootenv: 'local', ...fields }) as Machine;
+const machine = (fields: object) => ({ name: 'm', uuid: 'u'.repeat(36), bootenv: 'local', ...fields }) as Machine;
 const answering = (body: object) => vi.spyOn(globalThis, 'fetch').mockImplementation(async () => Response.json(body));
 
 test('a machine keeps its OS after a cancelled reinstall', () => {
@@ -41,6 +41,14 @@ test.each([
   ['is:working', { status: 'installed', run: { phase: 'running' } }],
   ['is:unknown', { status: 'of a later version' }],
   ['is:ordered', { status: 'pending' }],
+  ['is:failed', { status: 'failed', run: { phase: 'running' } }],
+  ['status=netboot', { status: 'netboot', bootenv: 'hold' }],
+  ['is:faulty', { health: { status: 'warning' } }],
+  ['health=critical', { health: { status: 'critical' } }],
+  ['10.9.0.1', { bmc: { address: 'https://10.9.0.1:8443/redfish/v1' } }],
+  ['fd00:0::9', { bmc: { address: 'ipmi://[fd00::9]:623' } }],
+  ['idrac-7', { bmc: { address: 'idrac-7.example.org' } }],
+  ['7xk2', { hardware: { serial: 'other' }, power: { serial: '7XK2Q53' } }],
   ['is:idle', { status: 'erased' }],
   ['is:unconfirmed', { status: 'installed', install: { phase: 'unconfirmed' } }],
 ])('%s finds %j', (text, fields) => {
@@ -77,4 +85,21 @@ test('a node of 0.6.0 is asked for all that it knows', async () => {
     return kinds;
   };
   expect(await withKnownKinds('subnet6,lifecycle', older)).toBe('subnet6');
+});
+
+test('a job or a boot never replaces the status that the node gives', () => {
+  expect(statesOf(machine({ status: 'installed', run: { phase: 'failed' } }))).toEqual(['installed', 'stuck']);
+  expect(statesOf(machine({ status: 'netboot', bootenv: 'hold' }))).toEqual(['netboot', 'held']);
+  expect(statesOf(machine({ status: 'erased', install: { phase: 'installed' } }))).toEqual(['erased']);
+});
+
+test.each([
+  ['loses_os', true],
+  ['new', false],
+  [undefined, false],
+] as const)('after a review that shows %s, reinstall is %s', async (effect, isSent) => {
+  const fetch = answering({ items: [] });
+  const reviewed = effect && [{ machine: 'well', effect, detail: '' }];
+  await install(['well'], { bootenv: 'debian', reinstall: true }).run({ ...DRY, isDry: false, reviewed });
+  expect(fetch.mock.lastCall?.[1]?.body).toContain(`"reinstall":${isSent}`);
 });

@@ -43,12 +43,13 @@ async function lendsAMachineAndGetsItBack(tab: Tab) {
   await tab.press('Review…');
   await tab.confirms('Claim', 'would get lent-2', 'muster machines claim --pool lent --holder build-42');
   await lists(tab, 'holder=build-42', 1);
-  await row(tab, 'lent-2').getByRole('cell', { name: 'build-42' }).waitFor();
+  await row(tab, 'lent-2').getByRole('cell', { name: 'build-42', exact: true }).waitFor();
   await tab.isAccessible();
 
   const nextScript = await agentOf('lent-2');
   await tab.go('/console/machines/lent-2');
   await tab.sees('Claimed by build-42');
+  await tab.press('Actions');
   await tab.isAccessible();
   assert.equal(await tab.page.getByRole('button', { name: 'Withdraw…' }).count(), 0);
   await tab.press('Release…');
@@ -56,12 +57,12 @@ async function lendsAMachineAndGetsItBack(tab: Tab) {
   await tab.sees('Being released');
   await (await nextScript()).ends('the disk is busy\n', 'exit code 1');
   await tab.sees('Release failed');
-  await tab.press('Release…');
+  await tab.acts('Release…');
   await tab.confirms('Release');
   await (await nextScript()).ends('clean\n');
   await tab.sees('Free in pool lent');
 
-  await tab.press('Withdraw…');
+  await tab.acts('Withdraw…');
   await tab.confirms('Withdraw', 'muster machines withdraw lent-2');
   await lists(tab, 'pool=lent', 1);
 }
@@ -72,7 +73,7 @@ async function releasesOnlyForTheHolderOfTheReview(tab: Tab) {
   await api('POST', '/claims', { pool: 'passed', holder: 'first' });
   const nextScript = await agentOf('passed-1');
   await tab.go('/console/machines/passed-1');
-  await tab.press('Release…');
+  await tab.acts('Release…');
   await tab.sees('gives back passed-1');
 
   await api('POST', '/claims/release', { holder: 'first' });
@@ -118,14 +119,14 @@ async function extendsAndTransfersAClaim(tab: Tab) {
   await api('POST', '/claims', { pool: 'timed', holder: 'demo' });
   await addUser('successor', ['admin']);
   await tab.go('/console/machines/timed-1');
-  await tab.press('Extend…');
+  await tab.acts('Extend…');
   await fills(tab, 'Hours from now', '48');
   await tab.isAccessible();
   await tab.press('Review…');
   await tab.confirms('Extend', 'muster machines extend --pool timed --holder demo --ttl 48h');
   await tab.sees('The claim is due to expire');
 
-  await tab.press('Transfer…');
+  await tab.acts('Transfer…');
   await fills(tab, 'New user', 'successor');
   await tab.press('Review…');
   await tab.confirms('Transfer', 'muster machines transfer --holder demo --to successor');
@@ -137,7 +138,7 @@ async function rebuildsAClaimedMachine(tab: Tab) {
   await api('POST', '/pooled/offer', { pool: 'kept', machines: ['kept-1'] });
   await api('POST', '/claims', { pool: 'kept', holder: 'shop' });
   await tab.go('/console/machines/kept-1');
-  await tab.press('Rebuild…');
+  await tab.acts('Rebuild…');
   await tab.page.getByRole('dialog').getByRole('combobox').selectOption('lab-install');
   await tab.isAccessible();
   await tab.press('Review…');

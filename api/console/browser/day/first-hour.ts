@@ -1,9 +1,8 @@
 // The first hour beside a router: the site file, a boot in proxy mode, the disk of an install, and a better name.
 
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
 import { discover, lease, takeFrom } from '../dhcp';
-import { HOME, api, discovering, report, type Tab } from '../lab';
+import { HOME, api, askForScript, discovering, report, type Tab } from '../lab';
 
 const DESK = '10.77.0.3';
 const KEY = 'ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIOMqqnkVzrm0SdG6UOoqKLsabgH5C9okWi0dh2l9GKJl ana';
@@ -12,16 +11,12 @@ const mac = (slot: number) => `52:54:00:87:00:0${slot}`;
 const row = (tab: Tab, name: string) => tab.page.getByRole('row').filter({ hasText: name });
 const steps = (tab: Tab) => tab.page.getByRole('list', { name: 'Steps of the latest boot' });
 
-async function asksForItsScript(slot: number) {
-  const answer = await fetch(`http://${new URL(HOME).hostname}:8091/boot.ipxe?mac=${mac(slot)}`);
-  assert.ok(answer.ok, await answer.text());
-}
-
 /** The lab has no router, so this stands in for the probe. `story.ts` uses the real one. */
 function pretendARouter(tab: Tab) {
   const suggested = { name: 'office', cidr: '10.87.0.0/24', mode: 'proxy', pool: '10.87.0.100-10.87.0.199' };
   const network = {
     interface: 'eth1',
+    asks_about_unknown: true,
     dhcp_servers: ['10.87.0.1'],
     suggested: { ...suggested, protect_in_use: false },
   };
@@ -41,6 +36,7 @@ async function setsUpBesideARouter(tab: Tab) {
   await tab.isAccessible();
   await tab.page.getByRole('radio', { name: 'proxy mode' }).check();
   await file.waitFor({ state: 'detached' });
+  await tab.page.getByRole('radio', { name: 'Boot their own disk', checked: true }).waitFor();
 
   tab.expected = /422.*site-file/;
   const keys = tab.page.getByLabel('SSH public keys');
@@ -49,12 +45,12 @@ async function setsUpBesideARouter(tab: Tab) {
   await keys.and(tab.page.locator('[aria-invalid=true]')).waitFor();
   await keys.fill(KEY);
   await tab.press('Show the site file');
-  const [saved] = await Promise.all([tab.page.waitForEvent('download'), tab.press('Download site.yaml')]);
-  assert.equal(readFileSync(await saved.path(), 'utf8'), await file.locator('pre').textContent());
+  assert.equal((await tab.downloads('Download site.yaml')).text, await file.locator('pre').textContent());
   await tab.press('Apply…');
-  await tab.confirms('Apply', '+ mode: proxy', KEY);
+  await tab.confirms('Apply', '+ mode: proxy', 'unknown_bootenv: local', KEY);
   assert.equal((await api<{ mode: string }>('GET', '/subnets/office')).mode, 'proxy');
   await api('DELETE', '/subnets/office');
+  await api('PATCH', '/settings/cluster', { unknown_bootenv: 'hold' });
 }
 
 async function followsABootInProxyMode(tab: Tab) {
@@ -62,14 +58,14 @@ async function followsABootInProxyMode(tab: Tab) {
   await api('POST', '/machines/first-proxy/install', { bootenv: 'lab-install' });
   await discovering(async () => {
     await discover(mac(1));
-    await tab.go('/console/machines/first-proxy');
+    await tab.go('/console/machines/first-proxy?tab=boot');
     await tab.page.getByText('did not answer its DISCOVER').first().waitFor({ state: 'attached' });
     assert.equal(await tab.page.getByText(/It got no address|refusal/).count(), 0);
     await discover(mac(1), { pxe: true });
     await steps(tab).getByText('Proxy DHCP').first().waitFor();
     await takeFrom('10.77.0.1', mac(1), DESK);
     await steps(tab).getByText(`${DESK}, from another DHCP server`).waitFor();
-    await asksForItsScript(1);
+    await askForScript(mac(1));
     await tab.isAccessible();
     await tab.go('/console/boots?q=first-proxy');
     await row(tab, 'first-proxy')
@@ -77,6 +73,8 @@ async function followsABootInProxyMode(tab: Tab) {
       .waitFor();
     await tab.go('/console/machines?q=first-proxy');
     await row(tab, 'first-proxy').getByText(DESK).waitFor();
+    await tab.go(`/console/addresses?address=${DESK}`);
+    await tab.sees('first-proxy, from another DHCP server');
   });
   await api('DELETE', '/machines/first-proxy/install');
 }
@@ -85,7 +83,7 @@ async function learnsThatItAskedFromAWrongAddress(tab: Tab) {
   await api('POST', '/machines', { name: 'first-astray', macs: [mac(2)] });
   await api('POST', '/machines/first-astray/install', { bootenv: 'lab-install' });
   await lease(mac(2), { pxe: true });
-  await asksForItsScript(2);
+  await askForScript(mac(2));
   await tab.go('/console/machines/first-astray');
   await tab.page.getByRole('region', { name: 'Why first-astray does not boot' }).getByText(DESK).waitFor();
   await steps(tab).getByText('told to wait: ').waitFor();
@@ -94,7 +92,7 @@ async function learnsThatItAskedFromAWrongAddress(tab: Tab) {
   await row(tab, 'first-astray').getByText(DESK).waitFor();
   await tab.page.setViewportSize({ width: 1024, height: 800 });
   await tab.go('/console/machines?q=is:held');
-  const state = row(tab, 'first-astray').getByRole('cell', { name: 'Waiting · cannot boot lab-install' });
+  const state = row(tab, 'first-astray').getByRole('cell', { name: 'Pending · Waiting · cannot boot lab-install' });
   assert.ok(
     await state.evaluate((cell) => cell.scrollWidth <= cell.clientWidth && cell.scrollHeight <= cell.clientHeight + 2),
   );
@@ -153,7 +151,7 @@ async function addsAndRenamesAMachine(tab: Tab) {
   await tab.confirms('Create', `muster machines add first-typo --mac ${mac(5)}`);
   const list = await tab.another(`${HOME}/console/machines?q=${mac(5)}`);
   await row(list, 'first-typo').waitFor();
-  await tab.press('Rename…');
+  await tab.acts('Rename…');
   await tab.page.getByLabel('New name').fill('first-web');
   await tab.isAccessible();
   await tab.press('Review…');
@@ -166,6 +164,36 @@ async function addsAndRenamesAMachine(tab: Tab) {
   await tab.page.waitForURL(/machines\/first-db$/);
 }
 
+async function addsAndInstallsAnUnknownMachine(tab: Tab) {
+  const unknown = '52:54:00:87:ab:cd';
+  await api('POST', '/machines', { name: 'first-mistyped', macs: ['52:54:00:87:ab:cb'] });
+  await lease(unknown, { pxe: true });
+  await askForScript(unknown);
+  await tab.press('Discovered');
+  await row(tab, unknown).getByRole('link', { name: 'Is this first-mistyped' }).waitFor();
+  await tab.isAccessible();
+  await tab.press(`Add ${unknown}`);
+  await tab.page.getByLabel('Name').fill('first-stranger');
+  await tab.press('Review…');
+  await tab.confirms('Create', unknown, '+ bootenv: hold');
+  await tab.page.getByRole('radio', { name: /^lab-install/ }).check();
+  await tab.press('Install…');
+  await tab.confirms('Install', 'muster machines install first-stranger');
+  await tab.page.getByRole('status', { name: 'State' }).getByText('Pending').waitFor();
+  await tab.go('/console/discovered');
+  assert.equal(await row(tab, unknown).count(), 0);
+  await api('DELETE', '/machines/first-stranger/install');
+}
+
+async function learnsFirstThatAnOsNeedsMedia(tab: Tab) {
+  await tab.press('Content');
+  await tab.press('Add debian-12');
+  await tab.sees('muster media add debian-12');
+  await tab.isAccessible();
+  await tab.press('Add without media…');
+  await tab.sees('content pack to be created');
+}
+
 export const chapters = [
   setsUpBesideARouter,
   followsABootInProxyMode,
@@ -173,4 +201,6 @@ export const chapters = [
   seesOneExpiryOfALease,
   picksTheDisksOfAnInstall,
   addsAndRenamesAMachine,
+  addsAndInstallsAnUnknownMachine,
+  learnsFirstThatAnOsNeedsMedia,
 ];

@@ -1,7 +1,6 @@
 // Forms, copies of what is built in, and jobs from their page with their logs and files.
 
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
 import type { Locator } from 'playwright-core';
 import { agentOf, api, type Tab } from '../lab';
 
@@ -17,11 +16,6 @@ async function isWrong(tab: Tab, place: Locator, text: string) {
     .waitFor();
 }
 
-async function downloaded(tab: Tab, button: string | RegExp) {
-  const [file] = await Promise.all([tab.page.waitForEvent('download'), tab.press(button)]);
-  return readFileSync(await file.path(), 'utf8');
-}
-
 async function addContent(name: string) {
   const lacking = await api<{ content: unknown[] }>('GET', `/built-in/${name}`);
   if (lacking.content.length) await api('POST', '/apply/content', lacking);
@@ -29,6 +23,9 @@ async function addContent(name: string) {
 
 async function correctsAllMistakesOfASubnet(tab: Tab) {
   await tab.go('/console/objects/subnets?new=1');
+  await field(tab.page, 'Mode').waitFor();
+  assert.ok(await tab.page.getByText('Match', { exact: true }).isHidden());
+  assert.equal(await tab.page.locator('[data-path=cidr]').getByText('10.77.0.0/24').count(), 1);
   await field(tab.page, 'Name').fill('forms net');
   await field(tab.page, 'Network').fill('10.85.0.0/24');
   await field(tab.page, 'Routers').fill('gateway');
@@ -67,10 +64,10 @@ async function makesARoleAndItsUser(tab: Tab) {
   await tab.press('Review…');
   await isWrong(tab, field(tab.page, 'Name'), 'is not valid');
   await isWrong(tab, field(tab.page, 'Password'), 'at least');
-  await isWrong(tab, field(tab.page, 'Once more'), 'differ');
+  await isWrong(tab, field(tab.page, 'Confirm password'), 'differ');
   await tab.isAccessible();
   await field(tab.page, 'Name').fill('forms-user');
-  for (const label of ['Password', 'Once more']) await field(tab.page, label).fill('long enough for it');
+  for (const label of ['Password', 'Confirm password']) await field(tab.page, label).fill('long enough for it');
   await tab.press('Review…');
   await tab.confirms('Create', 'muster users add forms-user --roles forms-role');
 }
@@ -158,8 +155,8 @@ async function runsACommandAndSearchesItsLog(tab: Tab) {
   await tab.press('Next');
   assert.equal(await tab.page.locator('mark[aria-current=true]').innerText(), 'Needle');
   await tab.isAccessible();
-  assert.equal(await downloaded(tab, 'Download'), log);
-  assert.equal(await downloaded(tab, /^Download report\.txt/), 'all is well');
+  assert.equal((await tab.downloads('Download')).text, log);
+  assert.equal((await tab.downloads(/^Download report\.txt/)).text, 'all is well');
 }
 
 export const chapters = [

@@ -1,12 +1,11 @@
 // The health, the BIOS settings and the serial console of a machine.
 
-import { BMC_PASSWORD, controllerOf, faulty } from '../controllers';
+import { addBmc, controllerOf, faulty } from '../controllers';
 import { MARKUP, api, type Tab } from '../lab';
 
 async function addMachine(name: string, mac: string, params = {}) {
   await api('POST', '/machines', { name, macs: [mac], params });
-  const bmc = { address: controllerOf(name), user: 'root', password: BMC_PASSWORD, accept_certificate: true };
-  await api('PUT', `/machines/${name}/bmc`, bmc);
+  await addBmc(name);
 }
 
 async function seesAFaultComeAndGo(tab: Tab) {
@@ -14,11 +13,32 @@ async function seesAFaultComeAndGo(tab: Tab) {
   await tab.go('/console/machines/hw-faulty?tab=health');
   faulty.add('hw-faulty');
   await tab.press('Refresh from BMC');
-  await tab.sees(/\bCritical\b/);
+  const inHeader = tab.page.getByRole('status', { name: 'Health' }).getByText('Critical');
+  await inHeader.waitFor();
   await tab.isAccessible();
+  await tab.press('Machines');
+  await tab.press('1 faulty');
+  await tab.sees(/^1 of \d/);
+  await tab.page.getByRole('row', { name: /hw-faulty.*Critical/ }).waitFor();
+  await tab.press('hw-faulty');
+  await tab.page.getByRole('region', { name: 'Summary' }).getByText('Critical').waitFor();
+  await tab.press('Health');
   faulty.delete('hw-faulty');
   await tab.press('Refresh from BMC');
   await tab.sees(/\bOK\b/);
+  await inHeader.waitFor({ state: 'detached' });
+}
+
+async function findsAMachineByItsBmc(tab: Tab) {
+  await addMachine('hw-sought', '52:54:00:80:00:04');
+  await tab.press('Search everything');
+  for (const text of [new URL(controllerOf('hw-sought')).hostname, 'SN-hw-sought']) {
+    await tab.page.getByLabel('What to find').fill(text);
+    await tab.page
+      .getByRole('dialog')
+      .getByRole('link', { name: /^hw-sought/ })
+      .waitFor();
+  }
 }
 
 async function findsABiosSettingThatDiffers(tab: Tab) {
@@ -26,33 +46,40 @@ async function findsABiosSettingThatDiffers(tab: Tab) {
   await tab.go('/console/machines/hw-bios');
   await tab.press('Read BIOS settings');
   await tab.sees('wanted: Enabled');
+  await tab.sees('Off after the next restart');
   await tab.page.getByLabel('Show all settings').check();
   await tab.sees('BootMode');
   await tab.isAccessible();
 }
 
-/** This lab has no serial port. These answers play a console that another user has, and that echoes. */
-async function simulateConsole(tab: Tab) {
+/**
+ * This lab has no serial port. These answers play a console that another user has, and that echoes.
+ * They are made in the page, because Firefox does not show Playwright the body of a request.
+ */
+function simulateConsole(firstLine: string) {
+  const realFetch = window.fetch;
   let isTakenOver = false;
   let typed = '';
-  await tab.page.route(/\/api\/v1\/machines\/[^/]+\/console(\?|$)/, (route) => {
-    if (route.request().method() === 'GET') {
-      const screen = [[{ text: MARKUP }], [{ text: `login: ${JSON.stringify(typed)}` }]];
+  window.fetch = async (url, request) => {
+    if (!/\/api\/v1\/machines\/[^/]+\/console(\?|$)/.test(String(url))) return realFetch(url, request);
+    await new Promise(requestAnimationFrame);
+    if (!request?.body) {
+      const screen = [[{ text: firstLine }], [{ text: `login: ${JSON.stringify(typed)}` }]];
       const problem = isTakenOver ? null : 'another program uses the console';
-      return route.fulfill({ json: { version: typed.length, connected: isTakenOver, problem, screen } });
+      return Response.json({ version: typed.length, connected: isTakenOver, problem, screen });
     }
-    const input = route.request().postDataJSON() as { keys: string; take_over: boolean };
+    const input = JSON.parse(String(request.body)) as { keys: string; take_over: boolean };
     isTakenOver ||= input.take_over;
     typed += input.keys;
-    return route.fulfill({ status: 204 });
-  });
+    return new Response(null, { status: 204 });
+  };
 }
 
 async function takesOverASerialConsoleAndTypes(tab: Tab) {
   await addMachine('hw-serial', '52:54:00:80:00:03');
   await tab.go('/console/machines/hw-serial?tab=console');
   await tab.sees('Nothing is recorded');
-  await simulateConsole(tab);
+  await tab.page.evaluate(simulateConsole, MARKUP);
   await tab.press('Connect');
   await tab.press('Take over');
   await tab.sees('Click the screen to type');
@@ -64,4 +91,9 @@ async function takesOverASerialConsoleAndTypes(tab: Tab) {
   await tab.isAccessible();
 }
 
-export const chapters = [seesAFaultComeAndGo, findsABiosSettingThatDiffers, takesOverASerialConsoleAndTypes];
+export const chapters = [
+  seesAFaultComeAndGo,
+  findsAMachineByItsBmc,
+  findsABiosSettingThatDiffers,
+  takesOverASerialConsoleAndTypes,
+];

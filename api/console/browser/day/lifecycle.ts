@@ -30,6 +30,10 @@ async function keepsAnOsUnlessToldToReinstall(tab: Tab) {
   await isIn(tab, 'Pending');
   await api('DELETE', '/machines/plan-old/install');
   await isIn(tab, 'Installed');
+  await tab.page
+    .getByRole('region', { name: 'Summary' })
+    .filter({ hasText: /OS\s*lab-install.*Address\s*10\.77/s })
+    .waitFor();
 
   await choosesAll(tab, 'plan-', 3);
   await tab.press('Install…');
@@ -40,6 +44,8 @@ async function keepsAnOsUnlessToldToReinstall(tab: Tab) {
   await tab.page.getByLabel('Reinstall the machines').check();
   await seesInPlan(tab, 'Loses its OS: plan-old');
   await tab.press('Install…');
+  await tab.sees('1 machine already has an OS and will be erased.');
+  assert.ok(await tab.page.getByText('phase: armed').first().isHidden());
   await tab.isAccessible();
   await tab.confirms('Install 2 machines', 'Loses its OS', 'It is in maintenance', '--reinstall');
   assert.ok(!(await api<{ install?: object }>('GET', '/machines/plan-sick')).install);
@@ -52,7 +58,7 @@ async function leavesOutAMachineInMaintenance(tab: Tab) {
   await api('POST', '/tasks', { name: 'repair-check', script: 'true\n' });
   const nextScript = await agentOf('repair-2');
   await tab.go('/console/machines/repair-1');
-  await tab.press('Start maintenance…');
+  await tab.acts('Start maintenance…');
   await tab.page.getByLabel('Reason').fill('DIMM A3');
   await tab.press('Review…');
   await tab.confirms('Start maintenance', "muster machines maintenance start repair-1 '--reason=DIMM A3'");
@@ -69,11 +75,11 @@ async function leavesOutAMachineInMaintenance(tab: Tab) {
   await (await nextScript()).ends('');
 
   await tab.go('/console/machines/repair-1');
-  await tab.press('Label…');
+  await tab.acts('Label…');
   await tab.page.getByRole('dialog').getByLabel('Labels').fill('dimm=new');
   await tab.press('Review…');
   await tab.confirms('Label');
-  await tab.press('End maintenance…');
+  await tab.acts('End maintenance…');
   await tab.confirms('End maintenance', 'muster machines maintenance end repair-1');
   await isIn(tab, 'Unknown');
 }
@@ -81,11 +87,11 @@ async function leavesOutAMachineInMaintenance(tab: Tab) {
 async function retiresAMachineAndUndoesIt(tab: Tab) {
   await add('aged-1', 7);
   await tab.go('/console/machines/aged-1');
-  await tab.press('Retire…');
+  await tab.acts('Retire…');
   await tab.press('Review…');
   await tab.confirms('Retire', 'muster machines retire aged-1');
   await isIn(tab, 'Retired');
-  await tab.press('Undo retirement…');
+  await tab.acts('Undo retirement…');
   await tab.confirms('Undo retirement', 'muster machines retire aged-1 --undo');
   await isIn(tab, 'Unknown');
 }

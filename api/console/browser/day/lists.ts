@@ -1,7 +1,6 @@
 // A person works with lists of machines: ticks them, sorts and exports them, and changes many at once.
 
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
 import { lease } from '../dhcp';
 import { PASSWORD, USER_PASSWORD, addUser, api, discovering, report, type Tab } from '../lab';
 
@@ -157,11 +156,9 @@ async function acceptsSortsAndExportsARack(tab: Tab) {
   assert.deepEqual(await namesShown(tab), ['sorted-1', 'sorted-2', 'sorted-10']);
   await tab.isAccessible();
 
-  const [file] = await Promise.all([tab.page.waitForEvent('download'), tab.press('Export')]);
-  assert.equal(file.suggestedFilename(), 'machines.csv');
-  const [head, ...rows] = readFileSync(await file.path(), 'utf8')
-    .trim()
-    .split('\r\n');
+  const file = await tab.downloads('Export');
+  assert.equal(file.name, 'machines.csv');
+  const [head, ...rows] = file.text.trim().split('\r\n');
   assert.match(head ?? '', /^Name,State,.*,Model,Memory \(GiB\),Labels$/);
   assert.equal(rows.length, 3);
   assert.match(rows[2] ?? '', /^sorted-10,.*,'=1\+1,640,/);
@@ -191,7 +188,24 @@ async function givesAProfileAndDeletes(tab: Tab) {
   await hasNothingTicked(tab);
 }
 
+async function groupsByRackAndChoosesOne(tab: Tab) {
+  await addMachines(['grouped-1', 'grouped-4'], { labels: { rack: 'r10' } });
+  await addMachines(['grouped-2']);
+  await addMachines(['grouped-3'], { labels: { rack: 'r9' } });
+  await lists(tab, 'grouped-', 4);
+  await tab.page.getByLabel('Group by').selectOption('Group by rack');
+  await tab.page.reload();
+  await tab.sees('rack not set');
+  assert.deepEqual(await namesShown(tab), ['grouped-3', 'grouped-1', 'grouped-4', 'grouped-2']);
+  await ticks(tab, 'the group rack: r10');
+  await tab.sees('2 chosen');
+  await tab.isAccessible();
+  await tab.page.getByLabel('Group by').selectOption('Group by status');
+  await tab.sees('Status: Unknown (4)');
+}
+
 export const chapters = [
+  groupsByRackAndChoosesOne,
   forgetsNoTickedMachine,
   leavesNothingToTheNextUser,
   readsLongNames,

@@ -1,7 +1,6 @@
 // The one search, the tables of leases, DNS names and objects, and the menu.
 
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
 import type { Browser } from 'playwright-core';
 import { MARKUP, PASSWORD, Tab, api, discovering, report } from '../lab';
 
@@ -34,11 +33,6 @@ async function seesRows(tab: Tab, ...names: string[]) {
     const cells = [...document.querySelectorAll('[role=row] [role=cell]:first-child')];
     return !document.querySelector('[aria-busy]') && cells.map((it) => it.textContent?.trim()).join() === wanted;
   }, names.join());
-}
-
-async function exported(tab: Tab): Promise<string> {
-  const [file] = await Promise.all([tab.page.waitForEvent('download'), tab.press('Export')]);
-  return readFileSync(await file.path(), 'utf8');
 }
 
 async function findsAnything(tab: Tab) {
@@ -92,7 +86,7 @@ async function readsLeasesAndNames(tab: Tab) {
   await tab.press('Host name');
   await seesRows(tab, '10.82.0.10', '10.82.0.9');
   await tab.isAccessible();
-  assert.match(await exported(tab), /10\.82\.0\.10,inkwell.*\r\n10\.82\.0\.9,pony/);
+  assert.match((await tab.downloads('Export')).text, /10\.82\.0\.10,inkwell.*\r\n10\.82\.0\.9,pony/);
   await tab.press('DNS names');
   await tab.page.getByLabel('Zone', { exact: true }).selectOption('cellar.example.org');
   await tab.sees('www.cellar.example.org');
@@ -114,7 +108,7 @@ async function sortsObjects(tab: Tab) {
   await tab.press('Columns…');
   await tab.page.getByRole('dialog').getByLabel('Description').uncheck();
   await tab.press('Close');
-  const file = await exported(tab);
+  const file = (await tab.downloads('Export')).text;
   assert.ok(file.includes('sought-quiet') && !file.includes('Slows the fans'), file);
 }
 

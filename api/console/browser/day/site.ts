@@ -5,8 +5,8 @@ import type { Browser } from 'playwright-core';
 import { lease } from '../dhcp';
 import { HOME, PATIENCE_MS, Tab, USER_PASSWORD, addUser, api, lab } from '../lab';
 
-/** What a browser logs while nodes are away. */
-const OUTAGE = /net::ERR_|status of 50[34]/;
+/** What a browser logs while nodes are away. One that is not yet in service answers without CORS headers. */
+const OUTAGE = /net::ERR_|CORS request did not succeed|healthz.*Allow-Origin|status of 50[34]/;
 
 const findings = ({ page }: Tab) => page.getByRole('region', { name: 'Findings' });
 const quorum = ({ page }: Tab) => page.getByRole('status', { name: 'Quorum' });

@@ -37,6 +37,8 @@ async function learnsWhyMachinesGetNoAddress(tab: Tab) {
     await discover(mac(slot), { link, pxe: true });
     await readsWhy(tab, name, reason);
   }
+  await tab.press('Boot');
+  await tab.sees('Next boot');
   const files = tab.page.getByText('lab-install/vmlinuz');
   await files.waitFor({ state: 'attached' });
   assert.ok(await files.isHidden());
@@ -86,7 +88,7 @@ async function followsAMachineThroughAJob(tab: Tab) {
   await tab.sees('fan stands still');
   await tab.isAccessible();
   await api('POST', `/jobs/${id}/steer`, { action: 'cancel' });
-  await isIn(tab, 'Unknown');
+  await isIn(tab, 'no install is on record');
 }
 
 async function namesAControllerAndBootsRescue(tab: Tab) {
@@ -109,7 +111,7 @@ async function namesAControllerAndBootsRescue(tab: Tab) {
   await tab.page.getByRole('status', { name: 'Power' }).getByText('Off', { exact: true }).waitFor();
 
   await api('POST', '/bootenvs', { name: 'rescue', kernel: 'lab-install/vmlinuz' });
-  await tab.press('Boot rescue…');
+  await tab.acts('Boot rescue…');
   await dialog.getByRole('radio', { name: 'rescue', checked: true }).waitFor();
   await dialog.getByLabel('Restart it now').check();
   await tab.isAccessible();
@@ -117,9 +119,10 @@ async function namesAControllerAndBootsRescue(tab: Tab) {
   await tab.confirms('Save and restart', 'muster machines boot why-sick --bootenv rescue', 'without a shutdown');
   await tab.page.getByRole('status', { name: 'Power' }).getByText('On', { exact: true }).waitFor();
   assert.ok(running.has('why-sick'));
-  await tab.press('Leave rescue…');
+  await tab.acts('Leave rescue…');
   await tab.press('Review…');
   await tab.confirms('Save', 'muster machines boot why-sick --bootenv local');
+  await tab.press('Actions');
   await tab.page.getByRole('button', { name: 'Boot rescue…' }).waitFor();
   await api('DELETE', '/bootenvs/rescue');
 }

@@ -1,6 +1,6 @@
 // Lets the page go on at an older node: 0.6.0 does not know lifecycles and power drivers, nor 0.5.0 IPv6 subnets.
 
-import { problemOf, readAll } from './request';
+import { problemOf, read, readAll } from './request';
 import type { Schema } from './types';
 
 /** The kinds of events that a node may not know, the newest first. */
@@ -40,6 +40,16 @@ export async function readSubnets6(): Promise<Schema['Subnet6'][]> {
     return (await readAll<Schema['Subnet6']>('/subnets6')).items;
   } catch (error) {
     if (isUnknownKind('subnets6', error) || problemOf(error).status === 403) return [];
+    throw error;
+  }
+}
+
+/** The unknown machines that have asked to boot. A node of 0.6.0 keeps no such list. */
+export async function readUnknownMachines(): Promise<Schema['UnknownMachine'][]> {
+  try {
+    return (await read('/unknown-machines')).items;
+  } catch (error) {
+    if (problemOf(error).status === 404) return [];
     throw error;
   }
 }

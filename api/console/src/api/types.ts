@@ -31,6 +31,7 @@ export interface JsonSchema {
   type?: string | string[];
   description?: string;
   enum?: unknown[];
+  'x-enum-descriptions'?: string[];
   default?: unknown;
   examples?: unknown[];
   format?: string;

@@ -8,6 +8,7 @@
   import Lines from './Lines.svelte';
 
   const SHOWN = 8;
+  const KIND_WORDS: Record<string, string> = { content: 'content pack', medium: 'install media' };
   /** What an order or a lock has that people do not choose. */
   const UNCHOSEN = [
     'machine',
@@ -40,7 +41,11 @@
     const name = isOfMachine ? String((after ?? before)?.machine ?? key) : key;
     // A secret looks the same on both sides.
     const named = result === 'changed' && !isOfMachine && fields.length ? `: ${some(fields)}` : '';
-    return { name, what: `${kind} to be ${result}${named}`, sides: [chosen(before), chosen(after)] };
+    return {
+      name,
+      what: `${KIND_WORDS[kind] ?? kind} to be ${result}${named}`,
+      sides: [chosen(before), chosen(after)],
+    };
   }
 
   const groups = $derived.by(() => {

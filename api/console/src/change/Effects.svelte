@@ -6,6 +6,8 @@
   import { groupBy } from '../site/words';
   import type { Effect } from './plan.svelte';
 
+  /** Enough for a whole rack. */
+  const LOSSES_SHOWN = 50;
   const LOOKS = [
     { effect: 'loses_os', tone: 'failed', word: 'Loses its OS' },
     { effect: 'new', tone: 'good', word: 'New' },
@@ -22,7 +24,10 @@
       {#each groupBy(affected, (planned) => planned.detail) as [detail, alike] (detail)}
         <li>
           <Status {tone}>{word}:</Status>
-          <Names names={alike.map((planned) => planned.machine)} />
+          <Names
+            names={alike.map((planned) => planned.machine)}
+            most={effect === 'loses_os' ? LOSSES_SHOWN : undefined}
+          />
           <span class="muted">· <Said text={detail} /></span>
         </li>
       {/each}

@@ -1,6 +1,8 @@
 <!-- The buttons for one machine or many. Those that the role does not allow are left out. -->
 <script lang="ts">
+  import type { Snippet } from 'svelte';
   import { problemOf } from '../api/request';
+  import ActionMenu from '../parts/ActionMenu.svelte';
   import Dialog from '../parts/Dialog.svelte';
   import Notice from '../parts/Notice.svelte';
   import { isOpen, type Machine } from '../site/machine';
@@ -18,7 +20,8 @@
   import RunDialog from './RunDialog.svelte';
   import ServiceActions from './ServiceActions.svelte';
 
-  const { machines }: { machines: Machine[] } = $props();
+  /** With `more` buttons, all but those for installs and power are folded into a menu. */
+  const { machines, more }: { machines: Machine[]; more?: Snippet } = $props();
   const names = (verb: Verb, fits: (it: Machine) => unknown) =>
     machines.filter((it) => session.offers(verb, 'machines', it) && fits(it)).map((it) => it.name);
   const isFree = (it: Machine) => !it.locked && !isOpen(it) && !it.run;
@@ -57,17 +60,21 @@
 
 {#if idle.length}<button onclick={install}>Install…</button>{/if}
 {#if installing.length}<button onclick={() => propose(plans.cancel(installing))}>Cancel install…</button>{/if}
-{#if runnable.length}<button onclick={() => ask('Run')}>Run…</button>{/if}
 {#if switchable.length}<button onclick={() => ask('Power')}>Power…</button>{/if}
 {#if switching.length}<button onclick={() => propose(plans.cancelPower(switching))}>Cancel power action…</button>{/if}
-{#if unlocked.length}
-  <button onclick={() => ask('Label')}>Label…</button>
-  {#if session.may('read', 'profiles')}<button onclick={() => ask('Profile')}>Profile…</button>{/if}
-  <button onclick={() => ask('Lock')}>Lock…</button>
-{/if}
-{#if locked.length}<button onclick={() => propose(sparing(locked, plans.unlock, all.length))}>Unlock…</button>{/if}
-<ServiceActions {machines} />
-<ClaimActions {machines} />
+{#if more}<ActionMenu>{@render others()}{@render more()}</ActionMenu>{:else}{@render others()}{/if}
+
+{#snippet others()}
+  {#if runnable.length}<button onclick={() => ask('Run')}>Run…</button>{/if}
+  {#if unlocked.length}
+    <button onclick={() => ask('Label')}>Label…</button>
+    {#if session.may('read', 'profiles')}<button onclick={() => ask('Profile')}>Profile…</button>{/if}
+    <button onclick={() => ask('Lock')}>Lock…</button>
+  {/if}
+  {#if locked.length}<button onclick={() => propose(sparing(locked, plans.unlock, all.length))}>Unlock…</button>{/if}
+  <ServiceActions {machines} />
+  <ClaimActions {machines} />
+{/snippet}
 
 {#if asked === 'Power'}
   <PowerDialog names={all} onclose={() => (asked = undefined)} />

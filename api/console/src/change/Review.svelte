@@ -14,7 +14,7 @@
   import Effects from './Effects.svelte';
   import JobPreview from './JobPreview.svelte';
   import Outside from './Outside.svelte';
-  import { SECRET, review, type Outcome, type Plan } from './plan.svelte';
+  import { SECRET, losingOs, review, type Outcome, type Plan } from './plan.svelte';
 
   const { plan }: { plan: Plan } = $props();
   let force = $state(false);
@@ -31,6 +31,8 @@
     (force ? ' --force' : '') + (overridden.length ? ` --override-in-use ${overridden.join()}` : ''),
   );
   const many = $derived(outcome?.done.length ?? 0);
+  const losing = $derived(losingOs(outcome?.effects).length);
+  const hasPlan = $derived(outcome?.effects?.some((planned) => planned.effect !== 'skipped'));
   const danger = $derived(outcome?.danger ?? plan.danger);
   const isDangerous = $derived(Boolean(danger || outcome?.hurts?.length || overridden.length));
   const canWrite = $derived(phase === 'shown' && many > 0 && link.health === 'ready');
@@ -63,7 +65,13 @@
     const { run, after, title, isOrder, choice } = plan;
     [phase, problem] = ['writing', undefined];
     try {
-      const written = await run({ isDry: false, force, overridden, only: new Set(outcome?.done) });
+      const written = await run({
+        isDry: false,
+        force,
+        overridden,
+        only: new Set(outcome?.done),
+        reviewed: outcome?.effects,
+      });
       if (written.refused.length) [phase, outcome] = ['ended', written];
       else {
         void close();
@@ -84,8 +92,21 @@
   {#if outcome}
     {#if phase === 'ended'}<Notice tone="late" text="{many} done, {outcome.refused.length} refused." />{/if}
     {#if phase !== 'ended'}<Outside names={outside} />{/if}
+    {#if losing && phase !== 'ended'}
+      <Notice tone="failed"
+        ><strong>{count(losing, 'machine already has', 'machines already have')} an OS and will be erased.</strong
+        ></Notice
+      >
+    {/if}
     <Effects effects={outcome.effects} />
-    <Changes changes={outcome.changes} />
+    {#if hasPlan && outcome.changes.length}
+      <details>
+        <summary>Show the diff</summary>
+        <div class="stack"><Changes changes={outcome.changes} /></div>
+      </details>
+    {:else}
+      <Changes changes={outcome.changes} />
+    {/if}
     {#each outcome.notes ?? [] as text (text)}<p><Said {text} /></p>{/each}
     {#if outcome.job}<JobPreview job={outcome.job} />{/if}
     {#if outcome.unchanged.length}<p class="muted">Nothing changes for <Names names={outcome.unchanged} /></p>{/if}

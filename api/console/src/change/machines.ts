@@ -4,7 +4,7 @@ import { isMap } from '../api/fields';
 import { path, read, readAll } from '../api/request';
 import type { Fields, Schema } from '../api/types';
 import { command, count, groupBy, line, named } from '../site/words';
-import { bulk, each, single, type Plan } from './plan.svelte';
+import { bulk, each, losingOs, single, type Plan, type Run } from './plan.svelte';
 import { withProfile } from './profiles';
 
 export const SWITCHES = {
@@ -51,6 +51,12 @@ interface InstallOptions {
   byMedia?: boolean;
 }
 
+/** A write reinstalls only if its review has shown the loss of an OS. A node of 0.6.0 gives no plan to show. */
+const installing = (names: string[], reinstall: boolean, order: object) => (how: Run) => {
+  const isAllowed = how.isDry || how.reviewed?.length === 0 || losingOs(how.reviewed).length > 0;
+  return bulk('install', names, { ...order, reinstall: reinstall && isAllowed })(how);
+};
+
 export const install = (names: string[], { bootenv, reinstall, atOnce, byMedia }: InstallOptions): Plan => ({
   title: `Install ${bootenv} on ${whom(names)}`,
   verb: 'Install',
@@ -62,9 +68,8 @@ export const install = (names: string[], { bootenv, reinstall, atOnce, byMedia }
     ...(names.length > 1 && reinstall ? ['--reinstall'] : []),
     ...(atOnce ? [byMedia ? '--virtual-media' : '--power', ...pace(names, atOnce)] : []),
   ),
-  run: bulk('install', names, {
+  run: installing(names, reinstall, {
     bootenv,
-    reinstall,
     ...(atOnce && { power: true, ...(byMedia && { virtual_media: true }), ...paced(atOnce) }),
   }),
   danger: atOnce

@@ -13,6 +13,8 @@ export const SECRET = '<secure>';
 
 export type Effect = Schema['PlannedMachine'];
 
+export const losingOs = (effects: Effect[] = []) => effects.filter((planned) => planned.effect === 'loses_os');
+
 export interface Outcome {
   changes: Schema['Difference'][];
   warnings: string[];
@@ -40,6 +42,8 @@ export interface Run {
   overridden?: string[];
   /** The keys that the review has shown as changed. No other one is written, whatever has happened since. */
   only?: Set<string>;
+  /** The plan that the review has shown. */
+  reviewed?: Effect[];
 }
 
 /** The ticked rows that a plan is for. */

@@ -37,6 +37,7 @@
   const about = $derived(schema.description?.replace(/\s+/g, ' ') ?? '');
   const how = $derived(isGroup ? '' : control === 'lines' ? 'One on each line.' : control === 'yaml' ? 'As YAML.' : '');
   const example = $derived(isGroup || offered || isReadOnly ? '' : exampleOf(field));
+  const meaning = $derived(schema['x-enum-descriptions']?.[schema.enum?.indexOf(text || schema.default) ?? -1]);
   const describedBy = $derived(`${id}-faults ${id}-about`);
 </script>
 
@@ -84,6 +85,7 @@
         onchange={(typed) => (texts[field.id] = typed)}
       />
     {/if}
+    {#if meaning}<p class="muted"><Said text={meaning} /></p>{/if}
     <Faults id="{id}-faults" faults={own} />
     {#if note}<p class="muted">{@render note()}</p>{/if}
   </div>

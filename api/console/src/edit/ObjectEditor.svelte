@@ -18,7 +18,7 @@
   import FieldInput from './FieldInput.svelte';
   import type { Texts } from './form';
   import Mistakes from './Mistakes.svelte';
-  import { DRY, USUAL, fieldNames, save, written } from './objects';
+  import { DRY, fieldNames, save, usualFields, written } from './objects';
   import { offersFor } from './offers';
   import { schemaOfParams } from './params';
   import { changedFields, changedValues, shapedField } from './parts';
@@ -76,7 +76,7 @@
   const usual = $derived(
     fields.length <= SHORT_FORM || isSettings
       ? fieldNames(kind)
-      : [...(schema.required ?? []), ...USUAL, ...Object.keys({ ...draft, ...given })],
+      : [...(schema.required ?? []), ...usualFields(kind.plural), ...Object.keys({ ...draft, ...given })],
   );
   const isChanged = $derived(
     changedFields(fields, texts).length > 0 || (source ?? text(draft)) !== text(written(kind, base ?? {})),

@@ -106,7 +106,7 @@ export function fieldOf(name: string, schema: JsonSchema, value: unknown): Field
 /** An example for a field that shows neither a value nor a default. It stands outside, so that it looks like neither. */
 export function exampleOf({ control, schema, original, isSecret }: Field): string {
   if (isSecret || control === 'choice' || original || textOf(control, schema.default)) return '';
-  return textOf(control, schema.examples?.[0]);
+  return /(for example|such as):?\s+`/i.test(schema.description ?? '') ? '' : textOf(control, schema.examples?.[0]);
 }
 
 export const textIn = (texts: Texts, field: Field) =>

@@ -10,11 +10,25 @@ import { SECRET, single, type Plan, type Run } from '../change/plan.svelte';
 import { command, line, withInput } from '../site/words';
 import { yaml } from './yaml';
 
-/** Fields that most objects of their kind have. A form shows them at once, and in this order. */
-export const USUAL =
-  'secret pools routers dns_servers match machine_name machine mac bootenv labels profiles params roles rules subnets records kernel initrds kernel_args files description'.split(
-    ' ',
-  );
+const USUAL: Record<string, string[]> = {
+  bootenvs: ['kernel', 'initrds', 'kernel_args', 'files'],
+  drivers: ['url', 'user', 'secret'],
+  expected: ['labels', 'profiles'],
+  machines: ['bootenv', 'labels', 'profiles', 'params'],
+  media: ['files'],
+  profiles: ['params'],
+  reservations: ['machine', 'mac'],
+  roles: ['rules'],
+  rules: ['match', 'machine_name', 'bootenv', 'labels', 'profiles'],
+  subnets: ['mode', 'pools', 'routers', 'dns_servers'],
+  subnets6: ['mode', 'dns_servers'],
+  users: ['roles'],
+  webhooks: ['secret'],
+  zones: ['subnets', 'records'],
+};
+
+/** The fields that most objects of a kind have. A form shows them after the required ones, and folds the others away. */
+export const usualFields = (plural: string) => [...(USUAL[plural] ?? []), 'description'];
 
 /** How a form tries its plan. */
 export const DRY: Run = { isDry: true, force: false };
@@ -22,7 +36,7 @@ export const DRY: Run = { isDry: true, force: false };
 /** The fields that people write, in the order of a form. */
 export function fieldNames({ plural, key }: Kind): string[] {
   const { properties = {}, required = [] } = schemas[plural] ?? {};
-  const all = new Set([key, ...required, ...USUAL, ...Object.keys(properties)]);
+  const all = new Set([key, ...required, ...usualFields(plural), ...Object.keys(properties)]);
   return [...all].filter((it) => it in properties && it !== 'kind' && it !== 'revision');
 }
 

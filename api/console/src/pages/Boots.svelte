@@ -20,7 +20,7 @@
   const LEGEND = {
     network: 'DHCP and loader',
     files: 'Script, kernel and files',
-    system: 'The OS runs',
+    system: 'The installer or OS runs',
     silence: 'No sign',
   };
   const urgency = Object.keys(STATES);
@@ -91,18 +91,20 @@
       {#snippet head()}
         <div role="row">
           <span role="columnheader" class="wide">Machine</span>
-          <span role="columnheader" class="wide">State</span>
+          <span role="columnheader" class="wide">Status</span>
           <span role="columnheader" class="axis"
             ><span>0</span><span>{duration(scale / 2)}</span><span>{duration(scale)}</span></span
           >
-          <span role="columnheader" class="wide">Last by</span>
+          <span role="columnheader" class="wide">Node</span>
         </div>
       {/snippet}
       {#snippet row(machine)}
         {@const lane = laneOf(machine, time.now)}
         {@const state = stateOf(machine)}
         {@const cause = causeOf(machine)}
-        <span role="cell" class="clip"><a class="plain" href={to(['machines', machine.name])}>{machine.name}</a></span>
+        <span role="cell" class="clip"
+          ><a class="plain" href={to(['machines', machine.name], { tab: 'boot' })}>{machine.name}</a></span
+        >
         <span role="cell" class="two-lines"><MachineState {machine} /></span>
         {#if cause}
           {@const text = `${cause.title}: ${cause.text.replaceAll('`', '')}`}
@@ -130,7 +132,7 @@
 
 <style>
   .lanes {
-    --columns: minmax(6rem, var(--name)) minmax(9rem, 15rem) minmax(0, 1fr) 4rem;
+    --columns: minmax(6rem, var(--name)) minmax(9rem, min(26rem, 30%)) minmax(0, 1fr) 4rem;
   }
   .axis {
     display: flex;

@@ -9,18 +9,21 @@
   import DataTable from '../parts/DataTable.svelte';
   import Empty from '../parts/Empty.svelte';
   import Heading from '../parts/Heading.svelte';
+  import HealthState from '../parts/HealthState.svelte';
   import Lacking from '../parts/Lacking.svelte';
   import MachineFilter from '../parts/MachineFilter.svelte';
   import MachineState from '../parts/MachineState.svelte';
   import PowerState from '../parts/PowerState.svelte';
   import { detailed } from '../site/details.svelte';
   import { filtered, needsHostNames, type Detailed } from '../site/filter';
+  import { isFaulty } from '../site/health';
   import { live } from '../site/live.svelte';
   import { detailOf } from '../site/machine';
   import { route, to } from '../site/route.svelte';
   import { session } from '../site/session.svelte';
   import { number } from '../site/words';
   import { columnsOf, listedDetail, pairsOf } from './machines/columns';
+  import { groupingsOf } from './machines/groups';
 
   const site = detailed(() => needsHostNames(route.query.q ?? ''));
   const all = $derived(site.machines ?? []);
@@ -29,9 +32,14 @@
   const mayChoose = (['write', 'delete', 'install', 'power', 'run'] as const).some((it) => session.may(it, 'machines'));
   const hasPower = $derived(all.some((it) => it.bmc));
   const hasPools = $derived(all.some((it) => it.claim));
+  const hasHealth = $derived(all.some((machine) => machine.health));
+  const hasFaults = $derived(all.some((machine) => isFaulty(machine.health)));
   const lockedLength = $derived(all.reduce((most, it) => Math.max(most, it.locked ? it.name.length : 0), 0));
   const columns = $derived(
-    columnsOf({ name, state: stateCell, since, power, macs, labels }, { hasPower, hasPools, lockedLength }),
+    columnsOf(
+      { name, state: stateCell, since, power, health, macs, labels },
+      { hasPower, hasPools, hasHealth, hasFaults, lockedLength },
+    ),
   );
 
   const key = (it: Detailed) => it.uuid;
@@ -70,6 +78,10 @@
   >
 {/snippet}
 {#snippet power(machine: Detailed)}{#if machine.bmc}<PowerState power={machine.power} />{:else}–{/if}{/snippet}
+{#snippet health(machine: Detailed)}
+  {#if machine.health}<span title={machine.health.faults.join(', ')}><HealthState level={machine.health.status} /></span
+    >{:else}–{/if}
+{/snippet}
 {#snippet macs(machine: Detailed)}
   <span class="muted">{machine.macs?.[0]}{machine.macs?.length > 1 ? ` +${machine.macs.length - 1}` : ''}</span>
 {/snippet}
@@ -104,6 +116,7 @@
     items={shown}
     {key}
     {columns}
+    groupings={groupingsOf(all)}
     selection={mayChoose ? chosenMachines : undefined}
   >
     <MachineFilter {all} shown={matching} />

@@ -1,4 +1,4 @@
-<!-- A table of any length that sorts, lets people choose its columns, and exports. Its order is in the URL. -->
+<!-- A table of any length that sorts, groups, lets people choose its columns, and exports. Its order is in the URL. -->
 <script lang="ts" generics="T">
   import type { Snippet } from 'svelte';
   import { problemOf } from '../api/request';
@@ -7,10 +7,11 @@
   import ColumnChoice from './ColumnChoice.svelte';
   import { isNarrow, shownColumns } from './columns.svelte';
   import { download } from './download';
+  import GroupRow from './GroupRow.svelte';
   import Notice from './Notice.svelte';
   import Rows from './Rows.svelte';
   import type { Selection } from './selection.svelte';
-  import { csvOf, sorted, widthsOf, type Column } from './table';
+  import { Group, csvOf, grouped, sorted, widthsOf, type Column } from './table';
 
   interface Props {
     /** Names the choice of columns and the exported file. */
@@ -19,6 +20,8 @@
     items: T[];
     key: (item: T) => string;
     columns: Column<T>[];
+    /** What the rows can be grouped by. */
+    groupings?: Column<T>[];
     /** With it, rows can be ticked. */
     selection?: Selection;
     /** Reads all items for the export, if `items` has only the first ones. */
@@ -33,11 +36,15 @@
   /** Where there is room to spare, columns stand up to so much farther apart. */
   const AIR_REM = 3;
 
-  const { id, label, items, key, columns, selection, everything, children }: Props = $props();
+  const { id, label, items, key, columns, groupings, selection, everything, children }: Props = $props();
   const rem = parseFloat(getComputedStyle(document.documentElement).fontSize);
   const sort = $derived(route.query.sort);
   const shown = $derived(shownColumns(id, columns));
-  const rows = $derived(sorted(items, columns, sort));
+  const grouping = $derived(groupings?.find((choice) => choice.id === route.query.group));
+  const inOrder = $derived(sorted(items, columns, sort));
+  const groups = $derived(grouping && grouped(inOrder, grouping));
+  const rows = $derived(groups?.flatMap((group) => group.items) ?? inOrder);
+  const lines = $derived<(T | Group<T>)[]>(groups?.flatMap((group) => [group, ...group.items]) ?? rows);
   const ticked = $derived(selection?.of(items, key).length ?? 0);
   // On a phone the first column has a line of its own, above the others.
   const widths = $derived(widthsOf(items, shown, isNarrow.current).slice(isNarrow.current ? 1 : 0));
@@ -93,10 +100,48 @@
   {:else}{text}{/if}
 {/snippet}
 
+{#snippet cells(item: T)}
+  {#if selection}
+    <span role="cell" class="pick">
+      <label>
+        <input
+          type="checkbox"
+          aria-label="Choose {shown[0]?.text(item)}"
+          checked={selection.has(key(item))}
+          onclick={(event) => tick(item, event)}
+        />
+      </label>
+    </span>
+  {/if}
+  {#each shown as column, at (column.id)}
+    <span
+      role="cell"
+      class={column.wholeText ? 'two-lines' : 'clip'}
+      class:first={!at}
+      class:name={!at || column.link}
+      class:mono={column.isMono}
+      title={column.isTime ? undefined : String((column.wholeText ?? column.text)(item) ?? '')}
+      ><bdi dir="ltr">{@render content(column, item)}</bdi></span
+    >
+  {/each}
+{/snippet}
+
 <div class="row tools">
   <div class="search">{@render children?.()}</div>
   {#if items.length}
     <div class="row">
+      {#if groupings}
+        <select
+          class="chip"
+          aria-label="Group by"
+          value={grouping?.id ?? ''}
+          onchange={(event) => route.go(route.with({ group: event.currentTarget.value }))}
+        >
+          <option value="">No groups</option>
+          {#each groupings as choice (choice.id)}<option value={choice.id}>Group by {choice.title.toLowerCase()}</option
+            >{/each}
+        </select>
+      {/if}
       <button class="chip" aria-haspopup="dialog" onclick={() => (isChoosing = true)}>Columns…</button>
       <button class="chip" disabled={isExporting} onclick={save}>Export</button>
     </div>
@@ -107,7 +152,7 @@
   <!-- A head cannot stay at the top of the window inside something that scrolls, so it scrolls only if it must. -->
   <div class="frame" class:scrolls={leastRem * rem > room} bind:clientWidth={room}>
     <div style:--columns={tracks.join(' ')} style:--first={selection ? 2 : 1} style:min-width="{leastRem}rem">
-      <Rows {label} items={rows} {key}>
+      <Rows {label} items={lines} key={(line) => (line instanceof Group ? line.title : key(line))}>
         {#snippet head()}
           <div role="row" style:height="auto">
             {#if selection}
@@ -134,30 +179,13 @@
             {/each}
           </div>
         {/snippet}
-        {#snippet row(item)}
-          {#if selection}
-            <span role="cell" class="pick">
-              <label>
-                <input
-                  type="checkbox"
-                  aria-label="Choose {shown[0]?.text(item)}"
-                  checked={selection.has(key(item))}
-                  onclick={(event) => tick(item, event)}
-                />
-              </label>
-            </span>
-          {/if}
-          {#each shown as column, at (column.id)}
-            <span
-              role="cell"
-              class={column.wholeText ? 'two-lines' : 'clip'}
-              class:first={!at}
-              class:name={!at || column.link}
-              class:mono={column.isMono}
-              title={column.isTime ? undefined : String((column.wholeText ?? column.text)(item) ?? '')}
-              ><bdi dir="ltr">{@render content(column, item)}</bdi></span
-            >
-          {/each}
+        {#snippet row(line)}
+          {#if line instanceof Group}<GroupRow
+              title={line.title}
+              keys={line.items.map(key)}
+              columns={shown.length}
+              {selection}
+            />{:else}{@render cells(line)}{/if}
         {/snippet}
       </Rows>
     </div>
@@ -166,9 +194,15 @@
 {#if isChoosing}<ColumnChoice table={id} {columns} onclose={() => (isChoosing = false)} />{/if}
 
 <style>
+  .tools {
+    align-items: baseline;
+  }
   .search {
     flex: 1 1 20rem;
     min-width: 0;
+  }
+  select {
+    max-width: 12rem;
   }
   .frame {
     position: relative;

@@ -22,7 +22,7 @@
     <h1>{title}</h1>
     {@render beside?.()}
   </div>
-  {#if children}<div class="row">{@render children()}</div>{/if}
+  {#if children}<div class="row buttons">{@render children()}</div>{/if}
 </div>
 
 <style>
@@ -30,6 +30,11 @@
     align-items: baseline;
     margin-right: auto;
     min-height: var(--control);
+  }
+  /* A menu opens to the left. */
+  .buttons:has(:global(.menu)) {
+    justify-content: end;
+    margin-left: auto;
   }
   .above {
     font-size: 1.25rem;

@@ -1,23 +1,21 @@
 <!-- The search field of machines, what it has understood, and how many are in each state. -->
 <script lang="ts">
-  import { termsOf, toggled } from '../site/filter';
-  import { STATES, stateOf, type Machine, type State } from '../site/machine';
+  import { termsOf, toggled, type Detailed } from '../site/filter';
+  import { isFaulty } from '../site/health';
+  import { STATES, statesOf } from '../site/machine';
   import { route } from '../site/route.svelte';
   import { groupBy, number } from '../site/words';
   import Status from './Status.svelte';
 
-  const { all, shown }: { all: Machine[]; shown: Machine[] } = $props();
+  const CHIPS = { faulty: { tone: 'failed', word: 'Faulty' }, ...STATES } as const;
+
+  const { all, shown }: { all: Detailed[]; shown: Detailed[] } = $props();
   const text = $derived(route.query.q ?? '');
   const terms = $derived(termsOf(text, all));
-  const words = $derived(terms.filter((it) => !Object.keys(STATES).includes(it.meaning)));
-  const counts = $derived(
-    new Map(
-      groupBy(
-        all.filter((it) => words.every((word) => word.holds(it))),
-        stateOf,
-      ),
-    ),
-  );
+  const words = $derived(terms.filter((term) => !Object.hasOwn(CHIPS, term.meaning)));
+  const fitting = $derived(all.filter((machine) => words.every((word) => word.holds(machine))));
+  const chipsOf = (machine: Detailed) => [...statesOf(machine), ...(isFaulty(machine.health) ? ['faulty'] : [])];
+  const counts = $derived(new Map(groupBy(fitting.flatMap(chipsOf), String)));
   const termFor = (state: string) => terms.find((term) => term.meaning === state);
   const isChosen = (state: string) => Boolean(termFor(state));
   const toggle = (word: string) => route.go(route.with({ q: toggled(terms, word) }));
@@ -43,15 +41,15 @@
     {onkeydown}
     oninput={(event) => route.replace(route.with({ q: event.currentTarget.value }))}
   />
-  {#each Object.keys(STATES) as State[] as state (state)}
+  {#each Object.entries(CHIPS) as [state, { tone, word }] (state)}
     {#if counts.has(state) || isChosen(state)}
       <button
         class="chip"
         aria-pressed={isChosen(state)}
         onclick={() => toggle(termFor(state)?.typed ?? `is:${state}`)}
       >
-        <Status tone={STATES[state].tone} />{number(counts.get(state)?.length ?? 0)}
-        {STATES[state].word.toLowerCase()}
+        <Status {tone} />{number(counts.get(state)?.length ?? 0)}
+        {word.toLowerCase()}
       </button>
     {/if}
   {/each}

@@ -2,6 +2,7 @@
 
 import type { Snippet } from 'svelte';
 import { spelled } from '../site/unseen';
+import { groupBy } from '../site/words';
 
 type Value = string | number | null | undefined;
 
@@ -9,6 +10,8 @@ export interface Column<T> {
   /** Names it in the URL and in the choice of columns. */
   id: string;
   title: string;
+  /** Its title in an export, if scripts know it by another one. */
+  csvTitle?: string;
   /** What is shown, sorted and exported. */
   text: (item: T) => Value;
   /** What it sorts by, if not by its text. */
@@ -53,6 +56,20 @@ export function sorted<T>(items: T[], columns: Column<T>[], sort = ''): T[] {
     return one < other ? -direction : direction;
   });
   return keyed.map((it) => it.item);
+}
+
+/** The row above the items that have the same value. */
+export class Group<T> {
+  constructor(
+    readonly title: string,
+    readonly items: T[],
+  ) {}
+}
+
+/** The items keep their order within each group. Those without a value come last. */
+export function grouped<T>(items: T[], by: Column<T>): Group<T>[] {
+  const groups = groupBy(sorted(items, [by], by.id), (item) => String(by.text(item) ?? ''));
+  return groups.map(([value, members]) => new Group(value ? `${by.title}: ${value}` : `${by.title} not set`, members));
 }
 
 /** The width of a digit in a table, and that of any sign in the fixed font. */
@@ -111,7 +128,10 @@ const quoted = (cell: string) => (/[",;\n]/.test(cell) ? `"${cell.replaceAll('"'
 
 /** The rows as CSV (RFC 4180). The mark at its start tells Excel that it is UTF-8. */
 export function csvOf<T>(items: T[], columns: Column<T>[]): string {
-  const rows = [columns.map((it) => it.title), ...items.map((item) => columns.map((it) => it.text(item)))];
+  const rows = [
+    columns.map((column) => column.csvTitle ?? column.title),
+    ...items.map((item) => columns.map((it) => it.text(item))),
+  ];
   const lines = rows.map((cells) => `${cells.map(guarded).map(quoted).join(',')}\r\n`);
   return `\ufeff${lines.join('')}`;
 }

@@ -5,6 +5,7 @@ import { problemOf, readAll } from '../api/request';
 import type { Fields, Schema } from '../api/types';
 import { has, numberOf, rangeOf } from '../pages/addresses/map';
 import { HARDWARE, type Detailed } from './filter';
+import { HEALTH_FRESHNESS, type Health } from './health';
 import { network6Of } from './ipv6';
 import { live } from './live.svelte';
 import { addressesOf, type Machine } from './machine';
@@ -34,6 +35,11 @@ async function readDetails() {
   return new Map(items.map((it) => [it.uuid, detailsOf(it)]));
 }
 
+async function readHealth() {
+  const items = await itemsOf<{ uuid: string; health: Health }>('machines', ['uuid', 'health'], 'health.status');
+  return new Map(items.map(({ uuid, health }) => [uuid, health]));
+}
+
 async function readHostNames() {
   const where = 'state=bound and hostname and machine';
   const items = await itemsOf<Schema['Lease']>('leases', ['machine', 'hostname'], where);
@@ -55,7 +61,7 @@ const isAwaited = (answer: Answer<unknown>) => answer.value === undefined && !an
 
 /**
  * `wantsHostNames` says when to read these too. That takes a while if there are very many leases.
- * `wantsHardware` says when to read the hardware and the descriptions of all machines.
+ * `wantsHardware` says when to read the hardware, the health and the descriptions of all machines.
  */
 export function detailed(wantsHostNames: () => boolean = () => false, wantsHardware: () => boolean = () => true) {
   const readsMachines = session.may('read', 'machines');
@@ -67,6 +73,8 @@ export function detailed(wantsHostNames: () => boolean = () => false, wantsHardw
     restMs: MACHINES_REST_MS,
     isCostly: true,
   });
+  const readsHealth = $derived(readsDetails && Boolean(live.machines?.some((machine) => machine.bmc)));
+  const health = query(() => readsHealth && readHealth, HEALTH_FRESHNESS);
   const networks = query(() => readsSubnets && readNetworks, { on: ['subnet', 'subnet6'], restMs: MACHINES_REST_MS });
   const hostNames = query(() => readsLeases && readHostNames, {
     on: ['lease'],
@@ -81,13 +89,14 @@ export function detailed(wantsHostNames: () => boolean = () => false, wantsHardw
   };
   // A machine that has not changed stays the same object, for which the filter remembers its text.
   const withDetails = $derived.by(() => {
-    const [byUuid, byName] = [details.value, hostNames.value];
+    const [byUuid, byName, healthByUuid] = [details.value, hostNames.value, health.value];
     void networks.value;
     const known = new WeakMap<Machine, Detailed>();
     return (machine: Machine): Detailed => {
       const whole = known.get(machine) ?? {
         ...machine,
         ...byUuid?.get(machine.uuid),
+        health: healthByUuid?.get(machine.uuid),
         hostname: byName?.get(machine.name),
         subnet: subnetOf(addressesOf(machine)[0] ?? ''),
       };
@@ -105,6 +114,7 @@ export function detailed(wantsHostNames: () => boolean = () => false, wantsHardw
     get isReading() {
       return (
         (readsDetails && isAwaited(details)) ||
+        (readsHealth && isAwaited(health)) ||
         (readsSubnets && isAwaited(networks)) ||
         (readsLeases && isAwaited(hostNames))
       );

@@ -3,8 +3,9 @@
 import type { Schema } from '../api/types';
 import { has as contains, numberOf, rangeOf } from '../pages/addresses/map';
 import { holderOf, phaseOfWord, poolOf } from './claims';
+import { isFaulty, type Health } from './health';
 import { address6Of, network6Of } from './ipv6';
-import { addressesOf, installedOs, stateNamed, stateOf, usesOf, type Machine } from './machine';
+import { addressesOf, installedOs, stateNamed, stateOf, statesOf, statusOf, usesOf, type Machine } from './machine';
 import { powerOf } from './power';
 import { folded } from './words';
 
@@ -18,6 +19,7 @@ export const HARDWARE = [
   'arch',
   'cores',
   'memory_gb',
+  'bmc_address',
 ] as const;
 
 /** A machine with what only searches and tables need. */
@@ -27,6 +29,7 @@ export type Detailed = Machine & {
   hostname?: string | null;
   /** The name of the subnet of its address. */
   subnet?: string;
+  health?: Health;
   hardware?: Partial<Pick<Schema['Inventory'], (typeof HARDWARE)[number]>> | null;
 };
 
@@ -38,6 +41,15 @@ export interface Term {
   holds: (machine: Detailed) => boolean;
 }
 
+export const serialOf = ({ hardware, power }: Detailed) => hardware?.serial || power?.serial;
+
+/** The address of a BMC without its scheme, port and path. */
+function bmcHostOf({ bmc, hardware }: Detailed): string | null | undefined {
+  if (!bmc || bmc.driver) return hardware?.bmc_address;
+  const [, address6, host] = /^(?:[\w+-]+:\/\/)?(?:\[(.*?)\]|([^:/]*))/.exec(bmc.address) ?? [];
+  return address6Of(address6 ?? bmc.address) || host;
+}
+
 /** What `name=value` means if a machine has no label of that name. */
 const FACTS = new Map<string, (machine: Detailed) => string | null | undefined>([
   ['name', (it) => it.name],
@@ -47,7 +59,8 @@ const FACTS = new Map<string, (machine: Detailed) => string | null | undefined>(
   ['bootenv', (it) => it.bootenv],
   ['system', (it) => it.install?.bootenv],
   ['os', installedOs],
-  ['serial', (it) => it.hardware?.serial],
+  ['serial', serialOf],
+  ['bmc', bmcHostOf],
   ['vendor', (it) => it.hardware?.vendor],
   ['model', (it) => it.hardware?.model],
   ['description', (it) => it.description],
@@ -55,10 +68,17 @@ const FACTS = new Map<string, (machine: Detailed) => string | null | undefined>(
   ['holder', (it) => holderOf(it.claim)],
 ]);
 
+/** The same, but a plain word does not find these. */
+const EXACT_FACTS: typeof FACTS = new Map([
+  ['health', (machine): string | null | undefined => machine.health?.status],
+  ['status', statusOf],
+]);
+
 const isUsed = (machine: Machine) => usesOf(machine).length > 0;
 
 /** What `is:` finds beside states. */
-const TRAITS = new Map<string, (machine: Machine) => boolean>([
+const TRAITS = new Map<string, (machine: Detailed) => boolean>([
+  ['is:faulty', (machine) => isFaulty(machine.health)],
   ['is:locked', (machine) => Boolean(machine.locked)],
   ['is:used', isUsed],
   ['is:in use', isUsed],
@@ -71,10 +91,12 @@ const texts = new WeakMap<Machine, string>();
 function textOf(machine: Detailed): string {
   let text = texts.get(machine);
   if (text === undefined) {
-    const { macs = [], uuid, labels, hardware } = machine;
+    const { macs = [], uuid, labels, hardware, power } = machine;
     const facts = [...FACTS.values()].map((read) => read(machine));
     const pairs = Object.entries(labels ?? {}).flat();
-    text = folded([...facts, ...macs, ...(machine.addresses6 ?? []), hardware?.board_serial, ...pairs].join('\n'));
+    text = folded(
+      [...facts, ...macs, ...(machine.addresses6 ?? []), hardware?.board_serial, power?.serial, ...pairs].join('\n'),
+    );
     texts.set(machine, (text = `\n${text}\n\0${uuid}`));
   }
   return text;
@@ -147,7 +169,7 @@ function valueNamed(machine: Detailed, name: string): string | null | undefined 
   const labels = Object.entries(machine.labels ?? {});
   const lower = folded(name);
   const label = labels.find(([own]) => own === name) ?? labels.find(([own]) => folded(own) === lower);
-  return label?.[1] ?? FACTS.get(lower)?.(machine);
+  return label?.[1] ?? (FACTS.get(lower) ?? EXACT_FACTS.get(lower))?.(machine);
 }
 
 /** The values of `label=a,b`. A comma in quotes is part of a value. */
@@ -178,17 +200,19 @@ function term(typed: string): Term {
   if (lower === 'is:on' || lower === 'is:off')
     return is(`powered ${lower.slice(3)}`, (it) => it.power?.state === lower.slice(3));
   const state = lower.startsWith('is:') && stateNamed(lower.slice(3));
-  if (state) return is(state, (machine) => stateOf(machine) === state);
+  if (state) return is(state, (machine) => statesOf(machine).includes(state));
   if (lower.startsWith('is:')) return is(`there is no state “${word.slice(3)}”`, () => false);
   const [address6, isInNetwork6] = [address6Of(word), network6Of(word)];
-  if (address6) return is(`address ${address6}`, (machine) => addressesOf(machine).includes(address6));
+  if (address6)
+    return is(`address ${address6}`, (machine) => [...addressesOf(machine), bmcHostOf(machine)].includes(address6));
   if (isInNetwork6) return is(`address in ${word}`, (machine) => addressesOf(machine).some(isInNetwork6));
   if (/[*?]|\[\d+-\d+\]/.test(word)) {
     const fits = pattern(word);
     return is(`name or address fits ${word}`, (machine) => [machine.name, ...addressesOf(machine)].some(fits));
   }
   // A whole address means this one, and not all that begin so.
-  if (/^\d+(\.\d+){3}$/.test(word)) return is(`address ${word}`, (it) => it.address === word || it.name === word);
+  if (/^\d+(\.\d+){3}$/.test(word))
+    return is(`address ${word}`, (machine) => [machine.address, machine.name, bmcHostOf(machine)].includes(word));
   if (isNetwork(word)) {
     const network = rangeOf(word);
     return is(`address in ${word}`, (it) => contains(network, numberOf(it.address ?? '')));

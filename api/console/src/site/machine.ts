@@ -1,4 +1,4 @@
-// What the lists know of a machine, and its state: the status from the nodes, unless its boot or its job says more.
+// What the lists know of a machine, and how its status is shown. Nodes decide the status, and nothing here replaces it.
 
 import type { Schema } from '../api/types';
 import type { Lifecycle } from './lifecycle';
@@ -35,7 +35,7 @@ export const addressesOf = ({ address, addresses6 }: Machine) => [...(address ? 
 /** Each tone has a shape of its own, so that nobody needs to tell colours apart. */
 export type Tone = 'good' | 'busy' | 'late' | 'failed' | 'off' | 'unknown';
 
-/** The states, the most urgent first. */
+/** The statuses of the API and the flags that stand beside them, the most urgent first. */
 export const STATES = {
   failed: { tone: 'failed', word: 'Failed' },
   stuck: { tone: 'failed', word: 'Stuck' },
@@ -169,25 +169,32 @@ export function usesOf({ in_use, claim, run }: Machine): string[] {
 }
 
 /** A newer node may know more statuses. Its reason is shown all the same. */
-function statusOf({ status, install }: Machine): State {
+export function statusOf({ status, install }: Machine): State {
   if (!status) return OF_INSTALLS[install?.phase ?? ''] ?? 'unknown';
   return isState(status) ? status : 'unknown';
 }
 
-export function stateOf(machine: Machine): State {
+/** What nodes report about the boot or the job of a machine, if its status does not say it. */
+export function flagOf(machine: Machine): State | undefined {
   const { install, available, run } = machine;
   const status = statusOf(machine);
   const inJob = run && OF_RUNS[run.phase];
-  if (status === 'maintenance' || status === 'retired') return status;
-  if (inJob === 'stuck') return status === 'failed' ? status : inJob;
+  if (status === 'maintenance' || status === 'retired') return undefined;
+  if (inJob === 'stuck') return status === 'failed' ? undefined : inJob;
   if (install?.suspended) return 'suspended';
   if (isAwaited(machine) && stepsOf(machine).at(-1)?.fact === 'stalled') return 'late';
-  if (status === 'failed' && !inJob) return status;
+  if (status === 'failed' && !inJob) return undefined;
   if (inJob === 'asking') return inJob;
   if (isHeld(machine)) return 'held';
-  if (UNDER_WAY.includes(status)) return status;
-  return inJob ?? (available === false ? 'broken' : status);
+  if (UNDER_WAY.includes(status)) return undefined;
+  return inJob ?? (available === false ? 'broken' : undefined);
 }
+
+/** What decides how much attention a machine needs. */
+export const stateOf = (machine: Machine): State => flagOf(machine) ?? statusOf(machine);
+
+/** Its status, and then its flag if it has one. */
+export const statesOf = (machine: Machine) => [statusOf(machine), flagOf(machine) ?? []].flat();
 
 /** Since when a machine has its status, if that is known. */
 function statusSince(machine: Machine): string | null | undefined {
@@ -208,13 +215,13 @@ function statusSince(machine: Machine): string | null | undefined {
   return times[statusOf(machine)];
 }
 
-/** A few more words about the state, and since when it holds. */
+/** The reason of the flag or else of the status, and since when it holds. */
 export function detailOf(machine: Machine): { text: string; since?: string | null } {
   const { install, run } = machine;
   const last = stepsOf(machine).findLast((it) => it.fact !== 'stalled');
   const step = last && stepWord(last).replace(/^./, (letter) => letter.toLowerCase());
   const job = `job ${run?.job}${run?.name ? `, ${run.name}` : ''}`;
-  switch (stateOf(machine)) {
+  switch (flagOf(machine)) {
     case 'stuck':
       return { text: `${run?.phase} in ${job}` };
     case 'asking':

@@ -37,6 +37,7 @@ export function query<T>(ask: () => (() => Promise<T>) | false | undefined | '',
   let problem = $state.raw<Refusal['problem']>();
   let readAt = $state(0);
   let refresh = () => {};
+  let endRest = () => {};
 
   $effect(() => {
     const read = ask();
@@ -47,6 +48,7 @@ export function query<T>(ask: () => (() => Promise<T>) | false | undefined | '',
       if (isBusy || !read || session.hasEnded) return;
       for (isBusy = true; isDue && !isOver;) {
         isDue = false;
+        const written = new Promise<void>((resolve) => (endRest = resolve));
         const begun = Date.now();
         let rest = restMs;
         try {
@@ -58,13 +60,20 @@ export function query<T>(ask: () => (() => Promise<T>) | false | undefined | '',
           // What is deleted or forbidden is not old, but gone.
           if (!isOver && [403, 404].includes(problemOf(error).status ?? 0)) value = undefined;
         }
-        await pause(rest);
+        await Promise.all([pause(restMs), Promise.race([pause(rest), written])]);
       }
       isBusy = false;
     };
     untrack(refresh);
     const timer = everyMs && setInterval(() => document.hidden || refresh(), everyMs);
     return () => ((isOver = true), clearInterval(timer));
+  });
+
+  // Whoever has changed something must see it, however slow the last read was.
+  const ownWrites = $derived(live.changes(['own']));
+  $effect(() => {
+    void ownWrites;
+    return () => endRest();
   });
 
   const cause = $derived(

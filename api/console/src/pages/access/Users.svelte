@@ -133,7 +133,7 @@
     {/if}
     {#if !form.isRobot}
       <Entry label="Password" path="password" bind:text={form.password} {faults} isSecret />
-      <Entry label="Once more" path="again" bind:text={form.again} {faults} isSecret />
+      <Entry label="Confirm password" path="again" bind:text={form.again} {faults} isSecret />
     {/if}
     <Mistakes {faults} fields={['name', 'password', 'again'].map((path) => ({ path }))} />
     {#snippet buttons()}<button class="primary">Review…</button>{/snippet}

@@ -5,12 +5,14 @@
   import Ago from '../../parts/Ago.svelte';
   import Loaded from '../../parts/Loaded.svelte';
   import Notice from '../../parts/Notice.svelte';
+  import { live } from '../../site/live.svelte';
   import { query } from '../../site/query.svelte';
   import { route, to } from '../../site/route.svelte';
   import { session } from '../../site/session.svelte';
   import { capital, command, exact, line } from '../../site/words';
 
-  const { address }: { address: string } = $props();
+  const { address, isProxied }: { address: string; isProxied: boolean } = $props();
+  const holder = $derived(isProxied ? live.machines?.find((machine) => machine.address === address) : undefined);
   const story = query(() => () => read('/leases/{key}/why', { $: address }), { on: ['reservation'], everyMs: 2000 });
   // The URL has the time in UTC, so that it means the same to a colleague elsewhere.
   const asked = $derived(Date.parse(route.query.at ?? '') || undefined);
@@ -57,11 +59,15 @@
       <dl>
         <dt>Now</dt>
         <dd>
-          {#if lease?.state === 'bound'}{@render client(lease)}{:else}{lease?.state === 'declined'
-              ? 'In conflict'
-              : lease
-                ? 'Not free yet'
-                : 'Not leased'}{/if}
+          {#if lease?.state === 'bound'}
+            {@render client(lease)}
+          {:else if holder}
+            <a href={to(['machines', holder.name])}>{holder.name}</a>, from another DHCP server
+          {:else if lease}
+            {lease.state === 'declined' ? 'In conflict' : 'Not free yet'}
+          {:else}
+            {isProxied ? 'Not known: another DHCP server gives out this address' : 'Not leased'}
+          {/if}
         </dd>
         {#if lease?.state === 'bound'}
           {#if lease.hostname}<dt>Host name</dt>

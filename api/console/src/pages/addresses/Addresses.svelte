@@ -95,7 +95,7 @@
               : `\`${address}\` is not an IPv4 address.`}
         />
       {/if}
-      {#if numberOf(address) >= 0}{#key address}<Address {address} />{/key}{/if}
+      {#if numberOf(address) >= 0}{#key address}<Address {address} isProxied={subnet?.mode === 'proxy'} />{/key}{/if}
     </div>
   {/if}
 </Loaded>

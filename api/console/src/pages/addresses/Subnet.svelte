@@ -135,7 +135,11 @@
     {viewed}
     {#if view !== whole}<a class="up" href={to(['addresses', name])}>All of {subnet.cidr}</a>{/if}
   </h2>
-  {#if subnet.mode !== 'full'}<Notice tone="off" text={`The mode of this subnet is \`${subnet.mode}\`.`} />{/if}
+  {#if subnet.mode === 'proxy'}<Notice
+      tone="off"
+      text="Another DHCP server gives out these addresses (proxy mode), and the map does not show its leases."
+    />
+  {:else if subnet.mode !== 'full'}<Notice tone="off" text={`The mode of this subnet is \`${subnet.mode}\`.`} />{/if}
   {#if trouble}<Notice tone="late" text={trouble} />{/if}
   {#if !isWhole}<Notice
       tone="off"

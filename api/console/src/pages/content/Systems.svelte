@@ -14,6 +14,7 @@
   import { size, some } from '../../site/words';
   import { abandoned, type Uploaded } from './abandoned';
   import { isoImport } from './import.svelte';
+  import MediaNeeded from './MediaNeeded.svelte';
   import { discardFiles, installContent, removeMedium } from './plans';
   import Upload from './Upload.svelte';
 
@@ -35,6 +36,12 @@
   );
   const systems = $derived(builtIn.value?.items.filter((it) => it.bootenvs.length) ?? []);
   const others = $derived(systems.filter(({ name }) => !bootenvs.value?.items.some((it) => it.owned_by === name)));
+  let lacksMedia = $state('');
+
+  function add(name: string) {
+    if (media.value?.items.some((medium) => medium.system === name)) propose(installContent(name));
+    else lacksMedia = name;
+  }
 </script>
 
 <Lacking verb="write" kind="media" />
@@ -97,7 +104,7 @@
     <h2>Operating systems</h2>
     <Loaded answer={bootenvs}>
       {#snippet children({ items })}
-        <Table label="Operating systems" columns={['OS', 'Does', 'State', '']} wide={['Does']}>
+        <Table label="Operating systems" columns={['OS', 'Description', 'State', '']} wide={['Description']}>
           {#each items as it (it.name)}
             <tr>
               <td class="nowrap"><a href={to(['objects', 'bootenvs', it.name])}>{it.name}</a></td>
@@ -118,7 +125,7 @@
                 {#if session.offers('write', 'content')}<button
                     class="quiet"
                     aria-label="Add {it.name}"
-                    onclick={() => propose(installContent(it.name))}>Add…</button
+                    onclick={() => add(it.name)}>Add…</button
                   >{/if}
               </td>
             </tr>
@@ -128,3 +135,5 @@
     </Loaded>
   </section>
 </div>
+
+{#if lacksMedia}<MediaNeeded name={lacksMedia} onclose={() => (lacksMedia = '')} />{/if}

@@ -20,6 +20,7 @@
   import Accept from './Accept.svelte';
   import MarksDialog from './MarksDialog.svelte';
   import { acceptAll, forget, ignore, ignoreAll } from './plans';
+  import Unknown from './Unknown.svelte';
 
   type Found = Schema['Discovered'];
 
@@ -54,6 +55,9 @@
 </Heading>
 <Lacking verb="write" kind="machines" />
 
+<Unknown />
+
+<h2>Discovered machines</h2>
 <Loaded answer={list}>
   {#snippet children({ items, isWhole })}
     {#if items.length}
@@ -111,7 +115,7 @@
       {#if !isWhole}<p><button onclick={() => (most += PAGE)}>Show more</button></p>{/if}
     {:else}
       <Empty
-        text="No machine waits. On a subnet that has discovery enabled, a machine that nobody knows boots a small Linux and appears here."
+        text="No machine waits to be accepted. On a subnet that has discovery enabled, a machine that nobody knows boots a small Linux and appears here."
         command="muster media add discovery"
       />
     {/if}

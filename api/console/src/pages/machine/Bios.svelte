@@ -17,7 +17,7 @@
   let isUpdating = $state(false);
   let failure = $state('');
   const differing = $derived(settings?.filter((setting) => setting.differs) ?? []);
-  const shown = $derived(showsAll ? (settings ?? []) : differing);
+  const shown = $derived(settings?.filter((setting) => showsAll || setting.differs || setting.pending != null) ?? []);
   const isIdle = $derived(!machine.locked && !isSwitching(machine) && !machine.power?.may_flash);
 
   async function readSettings() {
@@ -53,10 +53,11 @@
       <label class="choice"><input type="checkbox" bind:checked={showsAll} /> Show all settings</label>
     </p>
     <dl>
-      {#each shown as { name, value, wanted, differs } (name)}
+      {#each shown as { name, value, wanted, pending, differs } (name)}
         <dt class="mono">{name}</dt>
         <dd>
           {line(value ?? 'none')}
+          {#if pending != null}<span class="late">({line(pending)} after the next restart)</span>{/if}
           {#if differs}<strong>wanted: {line(wanted)}</strong>{/if}
         </dd>
       {/each}

@@ -3,25 +3,23 @@
   import { call, path, problemOf, read } from '../../api/request';
   import type { Schema } from '../../api/types';
   import Ago from '../../parts/Ago.svelte';
+  import HealthState from '../../parts/HealthState.svelte';
   import Loaded from '../../parts/Loaded.svelte';
   import Notice from '../../parts/Notice.svelte';
-  import Status from '../../parts/Status.svelte';
   import Table from '../../parts/Table.svelte';
-  import type { Machine, Tone } from '../../site/machine';
-  import { query } from '../../site/query.svelte';
+  import type { Health } from '../../site/health';
+  import type { Machine } from '../../site/machine';
+  import { query, type Answer } from '../../site/query.svelte';
   import { session } from '../../site/session.svelte';
-  import { capital } from '../../site/words';
 
-  const TONES: Record<string, Tone> = { ok: 'good', warning: 'late', critical: 'failed' };
-
-  const { machine }: { machine: Machine } = $props();
+  let {
+    machine,
+    storedHealth,
+    health = $bindable(),
+  }: { machine: Machine; storedHealth: Answer<Health>; health?: Health } = $props();
   const key = $derived(machine.name);
   const hasBmc = $derived(Boolean(machine.bmc) && !machine.bmc?.driver);
-  const storedHealth = query(() => hasBmc && key && (() => read('/machines/{key}/health', { $: key })), {
-    on: ['alert'],
-  });
   const storedFirmware = query(() => hasBmc && key && (() => read('/machines/{key}/firmware', { $: key })), { on: [] });
-  let health = $derived(storedHealth.value);
   let firmware = $derived(storedFirmware.value);
   let log = $state<Schema['BmcEventLog']>();
   let progress = $state('');
@@ -64,10 +62,6 @@
   }
 </script>
 
-{#snippet level(word: string)}
-  <Status tone={TONES[word] ?? 'unknown'}>{word === 'ok' ? 'OK' : capital(word)}</Status>
-{/snippet}
-
 {#if !hasBmc}
   <p class="muted">No BMC configured.</p>
 {:else}
@@ -77,7 +71,7 @@
       <Loaded answer={storedHealth}>
         {#if health?.problem}<Notice tone="late" text={health.problem} />{/if}
         <p>
-          {@render level(health?.status ?? 'unknown')}
+          <HealthState level={health?.status} />
           {#if health?.since}<span class="muted">first seen <Ago time={health.since} /></span>{/if}
         </p>
         {#if health?.faults.length}<p>Faults: {health.faults.join(', ')}</p>{/if}
@@ -102,8 +96,7 @@
           <Table label="Event log" columns={['Time', 'Severity', 'Message']}>
             {#each [...log.events].reverse() as event (event)}
               <tr
-                ><td><Ago time={event.at} /></td><td>{@render level(event.severity ?? 'unknown')}</td><td
-                  >{event.message}</td
+                ><td><Ago time={event.at} /></td><td><HealthState level={event.severity} /></td><td>{event.message}</td
                 ></tr
               >
             {:else}

@@ -1,24 +1,16 @@
 <!-- What a machine was made of when it last booted the discovery image, and what has changed. -->
 <script lang="ts">
-  import { readAll } from '../../api/request';
-  import type { Schema } from '../../api/types';
   import Ago from '../../parts/Ago.svelte';
   import Empty from '../../parts/Empty.svelte';
   import Hardware from '../../parts/Hardware.svelte';
   import Loaded from '../../parts/Loaded.svelte';
   import Table from '../../parts/Table.svelte';
   import { query } from '../../site/query.svelte';
-  import { capital, named } from '../../site/words';
+  import { capital } from '../../site/words';
+  import { searchInventory } from './inventory';
 
   const { name, on, onboot }: { name: string; on: () => string[]; onboot?: (bootenv: string) => void } = $props();
-  // Unlike the route of the hardware, a search does not fail for a machine that has none.
-  const found = query(
-    () => {
-      const asked = { where: named([name]), fields: 'hardware' };
-      return () => readAll<{ hardware?: Schema['Inventory'] | null }>('/search/machines', asked);
-    },
-    { on: () => on() },
-  );
+  const found = query(() => name && (() => searchInventory(name)), { on: () => on() });
 </script>
 
 <Loaded answer={found}>

@@ -9,12 +9,14 @@
   import { remove } from '../../edit/objects';
   import Ago from '../../parts/Ago.svelte';
   import Heading from '../../parts/Heading.svelte';
+  import HealthState from '../../parts/HealthState.svelte';
   import Lacking from '../../parts/Lacking.svelte';
   import Loaded from '../../parts/Loaded.svelte';
   import MachineState from '../../parts/MachineState.svelte';
   import Notice from '../../parts/Notice.svelte';
   import PowerState from '../../parts/PowerState.svelte';
   import Tabs from '../../parts/Tabs.svelte';
+  import { HEALTH_FRESHNESS, isFaulty } from '../../site/health';
   import { lifecycleOf } from '../../site/lifecycle';
   import { live } from '../../site/live.svelte';
   import { isOpen, type Machine } from '../../site/machine';
@@ -35,10 +37,11 @@
   import Run from './Run.svelte';
   import SerialConsole from './SerialConsole.svelte';
 
-  const TABS = ['boot', 'console', 'files', 'params', 'hardware', 'health', 'jobs', 'history', 'edit'];
+  const TABS = ['summary', 'boot', 'console', 'files', 'params', 'hardware', 'health', 'jobs', 'history', 'edit'];
   const { name }: { name: string } = $props();
   const kind = kinds.find((it) => it.plural === 'machines');
-  const tab = $derived(TABS.find((it) => it === route.query.tab) ?? 'boot');
+  const tab = $derived(TABS.find((it) => it === route.query.tab) ?? 'summary');
+  const isOverview = $derived(tab === 'summary' || tab === 'boot');
   const listed = $derived(live.machines?.find((it) => it.name === name));
   const on = (): string[] => [uuid || 'machine', 'bootenv', 'profile', 'param', 'template', 'medium'];
   // The UUID finds the machine after a rename, and the name finds one that was deleted and added again.
@@ -59,6 +62,13 @@
       steps: timeline.value?.items,
     },
   );
+  const hasBmc = $derived(Boolean(machine?.bmc && !machine.bmc.driver));
+  const storedHealth = query(
+    () => hasBmc && uuid && (() => read('/machines/{key}/health', { $: uuid })),
+    HEALTH_FRESHNESS,
+  );
+  // The tab Health puts a fresh answer of the BMC here.
+  let health = $derived(storedHealth.value);
   /** The bootenv with which the choice of what it boots has opened. */
   let wanted = $state<string>();
   const mayBoot = $derived(
@@ -72,11 +82,7 @@
   });
 </script>
 
-<Heading title={stored.value?.name ?? name} above={['Machines', to(['machines'])]}>
-  {#snippet beside()}{#if machine}<span role="status" aria-label="State"><MachineState {machine} /></span
-      >{/if}{#if machine?.bmc}<span role="status" aria-label="Power"><PowerState power={machine.power} /></span
-      >{/if}{/snippet}
-  {#if machine}<MachineActions machines={[machine]} />{/if}
+{#snippet more()}
   {#if onboot && machine?.bootenv === 'rescue'}
     <button onclick={() => onboot('local')}>Leave rescue…</button>
   {:else if onboot}
@@ -85,6 +91,19 @@
   {#if machine && !machine.locked && session.offers('write', 'machines', machine)}
     <button onclick={() => (isRenaming = true)}>Rename…</button>
   {/if}
+{/snippet}
+
+<Heading title={stored.value?.name ?? name} above={['Machines', to(['machines'])]}>
+  {#snippet beside()}
+    {#if machine}<span role="status" aria-label="State"><MachineState {machine} /></span>{/if}
+    {#if isFaulty(health)}
+      <span role="status" aria-label="Health"
+        ><HealthState level={health?.status} faults={health?.faults} suffix=": hardware fault" /></span
+      >
+    {/if}
+    {#if machine?.bmc}<span role="status" aria-label="Power"><PowerState power={machine.power} /></span>{/if}
+  {/snippet}
+  {#if machine}<MachineActions machines={[machine]} {more} />{/if}
   {#if stored.problem?.status === 404 && session.offers('write', 'machines')}
     <a class="button" href={to(['objects', 'machines', name])}>Look for a deleted machine</a>
   {/if}
@@ -109,12 +128,20 @@
     {#if listed?.retired}<OutOfService title="Retired" note={listed.retired} />{/if}
     {#if value.claim}<Claim claim={value.claim} />{/if}
     {#if listed?.run}<Run name={value.name} run={listed.run} />{/if}
-    {#if tab !== 'boot'}
+    {#if !isOverview}
       {#each value.problems ?? [] as text (text)}<Notice tone="late" {text} />{/each}
     {/if}
     <Tabs tabs={TABS} chosen={tab} />
-    {#if tab === 'boot' && machine && uuid}
-      <Overview {machine} profiles={value.profiles ?? []} problems={value.problems ?? []} {on} {onboot} />
+    {#if isOverview && machine && uuid}
+      <Overview
+        {machine}
+        {tab}
+        {health}
+        profiles={value.profiles ?? []}
+        problems={value.problems ?? []}
+        {on}
+        {onboot}
+      />
     {:else if tab === 'console' && uuid}
       {#key uuid}<SerialConsole {uuid} name={value.name} />{/key}
     {:else if tab === 'files'}
@@ -124,7 +151,7 @@
     {:else if tab === 'hardware'}
       <Inventory name={value.name} {on} {onboot} />
     {:else if tab === 'health' && machine}
-      {#key machine.uuid}<Health {machine} />{/key}
+      {#key machine.uuid}<Health {machine} {storedHealth} bind:health />{/key}
     {:else if tab === 'jobs'}
       <Agent machine={value} {on} />
       <h2>Jobs</h2>
@@ -143,3 +170,9 @@
     {/if}
   {/snippet}
 </Loaded>
+
+<style>
+  [role='status'] {
+    margin-right: 0.75rem;
+  }
+</style>

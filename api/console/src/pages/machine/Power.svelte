@@ -70,7 +70,7 @@
           {#if power?.seen_at}<span class="muted">as its {source} said <Ago time={power.seen_at} /></span>{/if}
         </span>
         {#if session.offers('power', 'machines', machine)}
-          <button class="quiet" disabled={isAsking} onclick={ask}>{isAsking ? 'Asking…' : 'Ask it now'}</button>
+          <button class="quiet" disabled={isAsking} onclick={ask}>{isAsking ? 'Refreshing…' : 'Refresh'}</button>
         {/if}
       </dd>
       {#if power?.order}

@@ -60,7 +60,7 @@
 
 <section class="stack">
   <h2>
-    Its latest boot {#if start}<span class="muted since"><Ago time={start.at} /></span>{/if}
+    Latest boot {#if start}<span class="muted since"><Ago time={start.at} /></span>{/if}
   </h2>
   {#if latest.length || isOpen(machine)}
     <ol class="list" aria-label="Steps of the latest boot">

@@ -5,7 +5,7 @@ import schemas from 'virtual:schemas';
 import { isUnknownKind } from '../../api/older';
 import type { Fields, Schema } from '../../api/types';
 import { LEASE_FIELDS, searchedFields } from '../../site/conditions';
-import { filtered, type Detailed } from '../../site/filter';
+import { filtered, serialOf, type Detailed } from '../../site/filter';
 import { joined } from '../../site/hardware';
 import { pageOf, titleOf, type Page } from '../../site/pages';
 import { to } from '../../site/route.svelte';
@@ -60,11 +60,20 @@ export async function groupOf(plural: string, text: string, signal: AbortSignal)
 const isNamed = (text: string) => (it: { name: string }) => it.name.toLowerCase() === text.toLowerCase();
 
 function groupOfMachines(title: string, found: Detailed[], linkOf: (name: string) => string, all: string): Group {
-  const hitOf = ({ name, address, addresses6, macs, hardware, install, description }: Detailed): Hit => {
+  const hitOf = (machine: Detailed): Hit => {
+    const { name, address, addresses6, macs, hardware, bmc, install, description } = machine;
     const model = joined([hardware?.vendor, hardware?.model], ' ');
     return {
       name,
-      details: [address || addresses6?.[0], macs?.[0], model, hardware?.serial, install?.bootenv, description],
+      details: [
+        address || addresses6?.[0],
+        macs?.[0],
+        model,
+        serialOf(machine),
+        bmc && `BMC ${bmc.address}`,
+        install?.bootenv,
+        description,
+      ],
       link: linkOf(name),
     };
   };

@@ -9,7 +9,7 @@
   import Notice from '../../parts/Notice.svelte';
   import { route, to } from '../../site/route.svelte';
   import { session } from '../../site/session.svelte';
-  import { answersOf, dangerOf, formOf } from './answers';
+  import { answersOf, dangerOf, formOf, unknownBootenvOf } from './answers';
   import { FILE_NAME, applySiteFile } from './plan';
 
   const MODES = [
@@ -17,9 +17,20 @@
     { mode: 'full', title: 'Muster (full mode)', about: 'For a network that has no other DHCP server.' },
   ];
 
+  const UNKNOWN_BOOTENVS = [
+    { bootenv: 'local', title: 'Boot their own disk', about: 'For a network that also has PCs and other devices.' },
+    {
+      bootenv: 'hold',
+      title: 'Wait until you add them',
+      about: 'Any PC that tries a network boot first waits too, and does not start.',
+    },
+  ];
+
   const { network }: { network: Schema['NodeNetwork'] } = $props();
   const form = $state(untrack(() => formOf(network.suggested)));
-  const answers = $derived(answersOf(form));
+  let chosenBootenv = $state<string>();
+  const unknown_bootenv = $derived(unknownBootenvOf(network, form.mode, chosenBootenv));
+  const answers = $derived({ ...answersOf(form), unknown_bootenv });
   const danger = $derived(dangerOf(network, form.mode));
   let file = $state.raw<{ text: string; answers: Schema['SiteAnswers'] }>();
   let problem = $state.raw<Refusal['problem']>();
@@ -78,6 +89,25 @@
       {@render input('dns_servers', 'DNS servers')}
     {/if}
   </section>
+  {#if unknown_bootenv}
+    <section class="stack">
+      <h2 id="unknown">What should unknown machines do when they boot from the network?</h2>
+      <div class="stack" role="radiogroup" aria-labelledby="unknown">
+        {#each UNKNOWN_BOOTENVS as { bootenv, title, about } (bootenv)}
+          <label class="choice">
+            <input
+              type="radio"
+              name="unknown"
+              checked={bootenv === unknown_bootenv}
+              onchange={() => (chosenBootenv = bootenv)}
+            />
+            <span><strong>{title}</strong><br /><span class="muted">{about}</span></span>
+          </label>
+        {/each}
+      </div>
+      <p class="muted">Either way, the page Discovered lists their MACs.</p>
+    </section>
+  {/if}
   <section class="stack">
     <h2>Installed machines</h2>
     <label class="field"

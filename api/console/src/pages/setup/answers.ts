@@ -38,3 +38,9 @@ export function dangerOf(
     return `This network already has a DHCP server: ${dhcp_servers.join(', ')}. ${harm} Use proxy mode, or turn that server off first.`;
   return probe_error ? `Muster could not check whether this network has a DHCP server. ${harm}` : undefined;
 }
+
+/** What unknown machines boot, unless the site has chosen already. Beside a router, they are mostly other people's PCs. */
+export function unknownBootenvOf(network: Schema['NodeNetwork'], mode: Answers['mode'], chosen?: string) {
+  if (!network.asks_about_unknown) return undefined;
+  return chosen ?? (mode === 'proxy' ? 'local' : 'hold');
+}

@@ -5,7 +5,7 @@
   import Status from '../../parts/Status.svelte';
   import Table from '../../parts/Table.svelte';
   import { session } from '../../site/session.svelte';
-  import { capital, duration, number, size } from '../../site/words';
+  import { capital, count, duration, size } from '../../site/words';
   import { diskOf } from './facts';
 
   const {
@@ -63,8 +63,8 @@
       </td>
       <td class="mono wide">{node.address}</td>
       <td class="wide">
-        {node.lag == null ? '–' : number(node.lag)}
-        {#if node.sync_ms != null}<div class="nowrap">sync {node.sync_ms} ms</div>{/if}
+        {node.lag == null ? '–' : count(node.lag, 'entry', 'entries')}
+        {#if node.sync_ms != null}<div class="nowrap">disk sync {node.sync_ms} ms</div>{/if}
         {#if roundTrips.length}<div class="nowrap">RTT {Math.max(...roundTrips)} ms</div>{/if}
       </td>
       {#if diagnosis}<td class="nowrap wide">{disk ? `${size(disk.free)} free` : '–'}</td>{/if}

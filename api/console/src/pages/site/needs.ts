@@ -1,7 +1,7 @@
 // What needs a person now: one line for each cause, from the findings of the doctor and the states of machines.
 
 import type { Schema } from '../../api/types';
-import { stateOf, type Machine } from '../../site/machine';
+import { flagOf, statusOf, type Machine } from '../../site/machine';
 import { powerOf } from '../../site/power';
 import { count, groupBy, some } from '../../site/words';
 
@@ -23,7 +23,7 @@ const SEVERITIES = ['error', 'warning', 'note'];
 const OF_MACHINES = [
   {
     search: 'is:failed',
-    holds: (it: Machine) => stateOf(it) === 'failed',
+    holds: (machine: Machine) => statusOf(machine) === 'failed',
     severity: 'error',
     what: 'failed',
     meaning: 'an install, an erase or a workflow of a pool has not succeeded on such a machine',
@@ -31,7 +31,7 @@ const OF_MACHINES = [
   },
   {
     search: 'is:late',
-    holds: (it: Machine) => stateOf(it) === 'late',
+    holds: (machine: Machine) => flagOf(machine) === 'late',
     severity: 'warning',
     what: 'stopped in the middle of a boot',
     meaning: 'no node has heard from such a machine for too long',
