@@ -15,7 +15,7 @@ use muster_input::read::{SMALL_ROOM, documents_within};
 use muster_raft::{Keyring, Purpose};
 use muster_storage::State;
 use muster_storage::access::{Rights, Target, Verb};
-use muster_storage::model::{Listed as _, Object, ObjectKind, Param, Record};
+use muster_storage::model::{BIOS_PARAM, HIDDEN, Listed as _, Object, ObjectKind, Param, Record};
 use muster_storage::state::{Kept, Owner, value_in};
 use muster_types::Problem;
 use parking_lot::Mutex;
@@ -167,7 +167,18 @@ impl Schemas {
         if check.secure || !measured.can_explain(&value) {
             return Err((field.to_owned(), UNFIT.to_owned() + &check.advice));
         }
-        let errors = Vec::from_iter(measured.validator.iter_errors(&value).take(CAUSES_MAX));
+        // An encrypted BIOS password was checked when it was written. Its placeholder need not fit.
+        let is_placeholder = |place: &str| {
+            param == BIOS_PARAM && value.pointer(place).is_some_and(|part| part == HIDDEN)
+        };
+        let errors = measured
+            .validator
+            .iter_errors(&value)
+            .filter(|error| !is_placeholder(error.instance_path().as_str()));
+        let errors: Vec<_> = errors.take(CAUSES_MAX).collect();
+        if errors.is_empty() {
+            return Ok(());
+        }
         let mut causes = errors.iter().filter_map(|error| {
             let why = words::why(&measured.schema, error, errors.len() == 1)?;
             Some((format!("{field}{}", error.instance_path()), why))

@@ -7,7 +7,7 @@ use std::net::IpAddr;
 
 use muster_raft::Cluster;
 use muster_storage::model::{LOCAL, Mac, Machine, Settings, Step};
-use muster_storage::state::{BootClient, BootPlan, BootSubnet, BootTarget};
+use muster_storage::state::{BootClient, BootTarget};
 use muster_storage::{State, Timestamp};
 use muster_types::machines::UnknownMachine;
 use serde::{Deserialize, Serialize};
@@ -105,7 +105,15 @@ impl Sighting {
             return LOCAL.to_owned();
         }
         let subnet = state.boot_subnet(self.request.network);
-        match boot_plan(state, self.request.mac, subnet).target {
+        match state
+            .boot_plan_in(
+                &BootClient {
+                    mac: self.request.mac,
+                },
+                subnet,
+            )
+            .target
+        {
             BootTarget::Local => LOCAL.to_owned(),
             BootTarget::Hold { .. } => Settings::hold(),
             BootTarget::Bootenv(bootenv) | BootTarget::Install { bootenv, .. } => {
@@ -137,23 +145,6 @@ pub async fn gather(cluster: &Cluster) -> Vec<Sighting> {
     sightings.sort_by_key(|sighting| Reverse(sighting.last_seen));
     sightings.truncate(SIGHTINGS_MAX);
     sightings
-}
-
-/// The command that adds and installs an unknown machine.
-pub fn install_command(mac: Mac) -> String {
-    format!("muster machines install NAME --mac {mac} --bootenv OS")
-}
-
-/// As [`State::boot_plan_in`], but the commands on the screen of an unknown machine are one. Between two, the machine
-/// would leave for its empty disk.
-pub fn boot_plan<'a>(state: &'a State, mac: Mac, subnet: Option<BootSubnet<'_>>) -> BootPlan<'a> {
-    let mut plan = state.boot_plan_in(&BootClient { mac }, subnet);
-    if let (None, BootTarget::Hold { reason }) = (plan.machine, &mut plan.target)
-        && let Some((why, _commands)) = reason.split_once('\n')
-    {
-        *reason = format!("{why}\n{}", install_command(mac));
-    }
-    plan
 }
 
 /// A machine that has never booted, and has a typo of this MAC. One that waits for its install comes first.

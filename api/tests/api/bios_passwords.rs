@@ -1,5 +1,8 @@
 //! A password in `bios-settings` is encrypted, and the other settings work as before.
 
+use muster_storage::Command;
+use muster_storage::command::PutMode;
+use muster_storage::model::Object;
 use serde_json::{Value, json};
 
 use crate::common::Api;
@@ -110,4 +113,53 @@ async fn the_password_outlasts_a_deletion_and_the_encryption_of_the_whole_param(
         rendered(&api).await,
         json!({"AdminPassword": "hush", "Sriov": "On"})
     );
+}
+
+#[tokio::test]
+async fn neither_a_schema_nor_a_revert_takes_the_placeholder_for_the_password() {
+    let api = site().await;
+    let schema = json!({"additionalProperties": {"type": "string", "maxLength": 6}});
+    api.apply(&json!([{"kind": "param", "name": "bios-settings", "schema": schema}]))
+        .await
+        .expect(200);
+    let before = api.get(MACHINE).await.json()["revision"].clone();
+    api.patch(MACHINE, &params(json!({"SysPwd": "hush, too long"})))
+        .await
+        .problem(422);
+    api.patch(
+        MACHINE,
+        &params(json!({"SysPwd": "hush 2", "Sriov": "Off"})),
+    )
+    .await
+    .expect(200);
+    api.post("/api/v1/revert/machines/m1", &json!({"to": before}))
+        .await
+        .expect(200);
+    assert_eq!(
+        rendered(&api).await,
+        json!({"AdminPassword": "hush", "SysPwd": "hush 2", "Sriov": "On"})
+    );
+}
+
+#[tokio::test]
+async fn a_password_of_an_older_version_is_encrypted_only_when_the_settings_change() {
+    let api = site().await;
+    let old = json!({"name": "global", "params": {"bios-settings": {"SysPwd": "hush"}}});
+    let object = Object::Profile(serde_json::from_value(old).unwrap());
+    api.propose(Command::Put {
+        object,
+        mode: PutMode::Create,
+    })
+    .await;
+    for (patch, expected) in [
+        (json!({"description": "all"}), "hush"),
+        (params(json!({"Cores": 8})), "<secure>"),
+    ] {
+        let profile = api
+            .patch("/api/v1/profiles/global", &patch)
+            .await
+            .expect(200)
+            .json();
+        assert_eq!(profile["params"]["bios-settings"]["SysPwd"], expected);
+    }
 }

@@ -154,6 +154,8 @@ answers! {
         pub may_flash?: bool,
         /// Whether Muster is still undoing a failed or cancelled power action.
         pub cleaning_up?: bool,
+        /// Whether BIOS values of such an action could not be withdrawn. Actions that may start the machine then try again first.
+        pub has_unwanted_bios?: bool,
     }
 
     /// A power action on a machine, and its progress.

@@ -18,8 +18,8 @@ use serde_json::Value;
 use super::output::{shown, table};
 use super::resource::diff;
 use super::{Context, Error, files};
-use crate::consent::{Consent, Review};
 use crate::requests::{forced, items, matching, read, tell_of_trial};
+use crate::resource::consent::{Consent, Review};
 
 /// An object that exists or was deleted.
 #[derive(Debug, Args)]

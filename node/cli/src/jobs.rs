@@ -19,9 +19,9 @@ use muster_types::jobs::{
 };
 use muster_types::values::to_json;
 
-use crate::consent::{Consent, Review};
 use crate::output::{friendly, with_header};
 use crate::requests::{pages, pages_up_to, read};
+use crate::resource::consent::{Consent, Review};
 use crate::{Context, Error};
 
 /// What can be done with jobs.

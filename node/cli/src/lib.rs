@@ -18,7 +18,6 @@ mod compat;
 mod completion;
 mod confirm;
 mod connection;
-mod consent;
 mod content;
 mod context;
 mod context_store;

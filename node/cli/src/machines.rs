@@ -28,11 +28,13 @@ mod timeline;
 use clap::Subcommand;
 use muster_client::Call;
 use muster_model::ObjectKind;
-use muster_types::machines::{GET_MACHINE_PARAMS, GET_MACHINE_SECRETS, NewName, RENAME_MACHINE};
+use muster_types::machines::{
+    GET_MACHINE_PARAMS, GET_MACHINE_SECRETS, LastReport, NewName, RENAME_MACHINE,
+};
 use muster_types::objects::LIST_OBJECTS;
 
 use super::secret_params;
-use crate::consent::Consent;
+use crate::resource::consent::Consent;
 use crate::resource::{Machines, Verb, each, list};
 use crate::{Context, Error, requests};
 pub use boot::explain as explain_boot;
@@ -195,7 +197,9 @@ pub async fn run(context: &Context, verb: MachineVerb) -> Result<(), Error> {
             let call = Call::to(&RENAME_MACHINE, &[&machine])
                 .body(&NewName { name })
                 .newer();
-            consent.review_write(context, call.clone(), None).await?;
+            consent
+                .review_write(context, call.clone(), Vec::new())
+                .await?;
             consent.mode.write_briefly(context, call, &done).await
         }
         MachineVerb::Install(options) => install::run(context, *options).await,
@@ -256,11 +260,23 @@ pub async fn run(context: &Context, verb: MachineVerb) -> Result<(), Error> {
         MachineVerb::Report(machines) => {
             let report = async |machine: &str| console::report(context, machine).await;
             each::show(context, &machines, report, |report| {
-                context.printer.object(report)
+                print_report(context, report)
             })
             .await
         }
         MachineVerb::Timeline(machines) => timeline::print(context, &machines).await,
         MachineVerb::Boots => timeline::print_boots(context).await,
     }
+}
+
+fn print_report(context: &Context, json: &serde_json::Value) -> Result<(), Error> {
+    if !context.printer.is_brief() {
+        return context.printer.object(json);
+    }
+    let LastReport { at, body } = requests::read(json)?;
+    context.printer.done(&format!(
+        "Reported {}:\n{}",
+        crate::output::ago(&at),
+        body.trim_end()
+    ))
 }

@@ -151,6 +151,11 @@ impl Printer {
         }
     }
 
+    /// Whether only the keys of a list are printed.
+    pub fn is_names(self) -> bool {
+        self.0 == Format::Name
+    }
+
     /// Whether lists are printed as sheets.
     pub fn is_sheet(self) -> bool {
         self.0 == Format::Csv

@@ -6,7 +6,7 @@ use muster_client::{Call, Error as ClientError};
 use muster_model::state::MachineStatus;
 use muster_types::health::MachineHealth;
 use muster_types::lifecycle::{DiskContents, DiskState};
-use muster_types::machines::{Install, Lock};
+use muster_types::machines::{Install, Lock, Phase};
 use muster_types::objects::{GET_OBJECT, SEARCH};
 use muster_types::power::Power;
 use muster_types::selector::quoted;
@@ -24,7 +24,7 @@ const FIELDS: &str = "name,uuid,macs,labels,bootenv,available,address,addresses6
 const STATUS_FIELDS: &str = "status,status_reason,disk";
 
 /// How many machines one search names.
-const KEYS_PER_SEARCH: usize = 50;
+pub const KEYS_PER_SEARCH: usize = 50;
 
 /// A machine. What the user may not read is empty.
 #[derive(Clone, Default, PartialEq, Deserialize)]
@@ -41,7 +41,7 @@ pub struct Overview {
     pub last_seen: Option<Time>,
     pub install: Option<Install>,
     pub locked: Option<Lock>,
-    pub in_use: Vec<String>,
+    pub in_use: Option<Vec<String>>,
     pub power: Option<Power>,
     pub health: Option<MachineHealth>,
     status: Option<String>,
@@ -92,27 +92,45 @@ impl Overview {
             .collect()
     }
 
+    /// The bootenv of the OS that it has. With nodes of 0.6.0, only the last install tells.
+    pub fn installed_os(&self) -> Option<&String> {
+        match &self.disk {
+            Some(disk) => disk
+                .bootenv
+                .as_ref()
+                .filter(|_| disk.contents == DiskContents::Os),
+            None => self
+                .install
+                .as_ref()
+                .filter(|install| matches!(install.phase, Phase::Installed | Phase::Unconfirmed))
+                .map(|install| &install.bootenv),
+        }
+    }
+
+    /// Its install, unless that has ended.
+    pub fn open_install(&self) -> Option<&Install> {
+        self.install
+            .as_ref()
+            .filter(|install| install.ended_at.is_none())
+    }
+
     /// The OS that it has, or else the one that it is getting.
     fn os(&self) -> Option<&String> {
-        let on_disk = self
-            .disk
-            .as_ref()
-            .filter(|disk| disk.contents == DiskContents::Os);
-        let coming = self
-            .install
-            .as_ref()
-            .filter(|install| install.ended_at.is_none() || self.is(MachineStatus::Installed));
-        on_disk
-            .and_then(|disk| disk.bootenv.as_ref())
-            .or(coming.map(|install| &install.bootenv))
+        self.installed_os()
+            .or(self.open_install().map(|install| &install.bootenv))
+    }
+
+    /// Whether the user may read only some of its fields. An empty one then says nothing.
+    pub fn is_partial(&self) -> bool {
+        self.in_use.is_none() || self.available.is_none()
     }
 
     /// What needs attention, and who uses it.
     fn notes(&self) -> String {
-        let other_os = self.install.as_ref().is_some_and(|install| {
-            install.ended_at.is_none() && Some(&install.bootenv) != self.os()
+        let has_unusual_install = self.open_install().is_some_and(|install| {
+            Some(&install.bootenv) != self.os() || install.suspended == Some(true)
         });
-        let needs_reason = other_os
+        let needs_reason = has_unusual_install
             || self.has_failed()
             || self.is(MachineStatus::Maintenance)
             || self.is(MachineStatus::Netboot);
@@ -124,7 +142,7 @@ impl Overview {
         notes
             .into_iter()
             .flatten()
-            .chain(self.in_use.iter().map(String::as_str))
+            .chain(self.in_use.iter().flatten().map(String::as_str))
             .collect::<Vec<_>>()
             .join("; ")
     }

@@ -123,8 +123,17 @@ fn object(state: &State, trouble: &AlertKind) -> Option<(String, String)> {
     }
 }
 
-/// What an event is about, as a list of `name value`.
+/// What an event is about, as a list of `name value`, or its machine and the reason.
 fn about(subject: &Value) -> String {
+    if let (Some(machine), Some(bootenv)) =
+        (subject["machine"].as_str(), subject["bootenv"].as_str())
+    {
+        let why = subject["why"].as_str().map(|why| format!(": {why}"));
+        return format!(
+            "machine {machine}, bootenv {bootenv}{}",
+            why.unwrap_or_default()
+        );
+    }
     let fields = subject.as_object();
     let fields = fields.into_iter().flatten().filter(|(_, it)| !it.is_null());
     let said = fields.map(|(name, value)| match value {

@@ -108,7 +108,9 @@ fn one_command_adds_a_machine_and_ends_with_its_ssh_command() {
     }
     assert_eq!(resumed.exit_code(), 0);
 
-    let mut again = rack.start(line);
+    rack.desk
+        .check(&format!("machines {line}"), 0, "add --reinstall");
+    let mut again = rack.start("install web3 --bootenv os");
     assert!(again.shows("[y/N]").contains("loses its OS: web3"));
     again.press("n\n");
     assert_eq!(again.exit_code(), 1);
@@ -255,4 +257,23 @@ fn one_name_gives_an_object_and_anything_else_a_list() {
     }
     assert_eq!(rack.json("params web1")[0].get("machine"), None);
     assert_eq!(rack.json("params -l rack=r1")[1]["machine"], "web2");
+}
+
+#[test]
+fn a_wait_that_times_out_hides_neither_a_refusal_nor_a_typo() {
+    let rack = Rack::new();
+    rack.desk.done("machines lock web1");
+    assert_eq!(
+        rack.json("install web1 web2 --bootenv os --wait --timeout 2s")[0]["outcome"],
+        "refused"
+    );
+    rack.desk
+        .check("machines wait web1 wbe2 --for status=installed", 3, "wbe2");
+    let late = rack.desk.check(
+        "machines wait -l rack=r1 --for status=installed --timeout 2s",
+        7,
+        "`web1`",
+    );
+    assert!(late.contains("in time: pending (os, "), "{late}");
+    rack.desk.done("machines wait -l rack=r2 --for deleted");
 }

@@ -94,7 +94,7 @@ fn a_guessed_command_names_the_right_one() {
         ("deploy", "muster machines install"),
         ("hosts", "muster machines list"),
         ("import rack.csv", "muster machines import rack.csv"),
-        ("machines show m1", "muster machines get"),
+        ("machines show m1", "muster machines describe"),
         ("setup", "muster init"),
     ] {
         desk.check(guess, 2, right);

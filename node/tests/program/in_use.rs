@@ -155,8 +155,8 @@ fn a_protected_machine_stops_neither_a_diff_nor_an_apply_that_skips_it() {
         8,
         "`protect_in_use`: m1;",
     );
-    user.check("machines list", 0, "52:54:00:01:00:01");
-    user.check("machines list", 0, "52:54:00:02:00:02");
+    user.check("machines list -o wide", 0, "52:54:00:01:00:01");
+    user.check("machines list -o wide", 0, "52:54:00:02:00:02");
 }
 
 #[test]

@@ -42,7 +42,7 @@ fn many_machines_are_listed_and_changed() {
     user.check(
         "machines wait m10 --for phase=installed --timeout 1s",
         7,
-        "armed",
+        "pending",
     );
     user.check(
         r#"machines patch m2 -p [{"op":"add","path":"/labels/a","value":"b"}]"#,

@@ -12,6 +12,8 @@ export interface Column<T> {
   title: string;
   /** Its title in an export, if scripts know it by another one. */
   csvTitle?: string;
+  /** An export has it after the others, so that those keep the positions that scripts know. */
+  isExportedLast?: boolean;
   /** What is shown, sorted and exported. */
   text: (item: T) => Value;
   /** What it sorts by, if not by its text. */
@@ -127,7 +129,9 @@ function guarded(value: Value): string {
 const quoted = (cell: string) => (/[",;\n]/.test(cell) ? `"${cell.replaceAll('"', '""')}"` : cell);
 
 /** The rows as CSV (RFC 4180). The mark at its start tells Excel that it is UTF-8. */
-export function csvOf<T>(items: T[], columns: Column<T>[]): string {
+export function csvOf<T>(items: T[], shown: Column<T>[]): string {
+  const last = shown.filter((column) => column.isExportedLast);
+  const columns = [...shown.filter((column) => !column.isExportedLast), ...last];
   const rows = [
     columns.map((column) => column.csvTitle ?? column.title),
     ...items.map((item) => columns.map((it) => it.text(item))),

@@ -129,7 +129,6 @@ pub fn split_chat_url(url: &str) -> Option<(&str, &str)> {
     url.split_at_checked(CHAT_PREFIXES.iter().find_map(end)?)
 }
 
-/// `url` has no scheme.
 /// Whether a part of the path is long enough to be a key, as in the hooks of Home Assistant and IFTTT.
 pub fn may_have_token_in_path(url: &str) -> bool {
     let (without_query, _) = split_before(url, |sign| sign == '?');
@@ -139,6 +138,7 @@ pub fn may_have_token_in_path(url: &str) -> bool {
         .any(|part| part.len() >= TOKEN_LENGTH_MIN)
 }
 
+/// `url` has no scheme.
 fn masked_url(url: &str, syntax: Syntax) -> String {
     let url = masked_properties(url, syntax);
     let (authority, rest) = split_authority(&url, syntax);

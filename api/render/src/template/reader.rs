@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use muster_storage::State;
 use muster_storage::access::{Rights, Target, Verb};
-use muster_storage::model::{HIDDEN, Machine, ObjectKind};
+use muster_storage::model::{HIDDEN, Machine, ObjectKind, bios_passwords};
 use muster_storage::state::{GLOBAL, Owner, ParamValue};
 use serde_json::{Value, json};
 
@@ -32,7 +32,7 @@ pub fn only_readable<'a>(
     params.retain(|name, ParamValue { from, .. }| {
         let on_owner =
             |field: &str| rights.may(Verb::Read, &Target::named(from.kind, from.key).field(field));
-        let field = format!("params.{name}");
+        let field = format!("params.{}", bios_passwords::param_of(name));
         on_machine(&field)
             && match from.kind {
                 // The params of a claim count as those of its machines.

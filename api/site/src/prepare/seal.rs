@@ -27,8 +27,8 @@ const HOLDERS_MAX: usize = 2000;
 pub struct Sealing {
     /// Params that are secrets.
     secure: BTreeSet<String>,
-    /// Whether there are passwords in `bios-settings` to encrypt.
-    has_bios_passwords: bool,
+    /// The objects that have passwords in `bios-settings` to encrypt.
+    with_bios_passwords: BTreeSet<(ObjectKind, String)>,
     /// Whether an object has a secret outside of params.
     has_secret_field: bool,
     /// The stored objects whose secrets the writer may read. For the others every secret that is sent counts as a
@@ -87,11 +87,11 @@ pub fn sealing(state: &State, objects: &[Object], rights: &Rights) -> Result<Sea
     });
     Ok(Sealing {
         known: known.collect(),
-        has_bios_passwords: state.supports(Feature::BiosPasswords)
-            && objects
-                .iter()
-                .filter_map(Object::params)
-                .any(|params| !plain_bios_passwords(params.plain).is_empty()),
+        with_bios_passwords: objects
+            .iter()
+            .filter(|object| gets_bios_passwords(state, object))
+            .map(|object| (object.kind(), object.key()))
+            .collect(),
         has_secret_field: objects
             .iter()
             .any(|it| it.bmc().is_some() || muster_input::secret_field(it.kind()).is_some()),
@@ -103,16 +103,17 @@ pub fn sealing(state: &State, objects: &[Object], rights: &Rights) -> Result<Sea
 impl Sealing {
     /// Whether the keyring is needed.
     pub fn is_needed(&self) -> bool {
-        self.has_secret_field || self.has_bios_passwords || !self.secure.is_empty()
+        self.has_secret_field || !self.with_bios_passwords.is_empty() || !self.secure.is_empty()
     }
 
     /// Encrypts the secrets of `objects`, and returns what must be written before them.
     pub fn seal(self, keyring: &Keyring, objects: &mut [Object]) -> Result<Vec<Command>, Problem> {
         for object in objects {
-            let known = self.known.get(&(object.kind(), object.key()));
+            let key = (object.kind(), object.key());
+            let known = self.known.get(&key);
             let known = known.map(|record| &record.object);
             seal_object(&self.secure, keyring, object, known)?;
-            if self.has_bios_passwords {
+            if self.with_bios_passwords.contains(&key) {
                 seal_bios_passwords(keyring, object, known)?;
             }
         }
@@ -187,6 +188,22 @@ fn seal_object(
         }
     }
     Ok(())
+}
+
+/// Settings that an older version has stored stay as they are until they change. Otherwise a write of another field
+/// would need the permission for them, and an unchanged file would not apply to a locked machine.
+fn gets_bios_passwords(state: &State, object: &Object) -> bool {
+    let stored = || {
+        value_in(
+            &state.object(object.kind(), &object.key())?.object,
+            BIOS_PARAM,
+        )
+    };
+    state.supports(Feature::BiosPasswords)
+        && object
+            .params()
+            .is_some_and(|params| !plain_bios_passwords(params.plain).is_empty())
+        && value_in(object, BIOS_PARAM) != stored()
 }
 
 /// The settings of `bios-settings` that have a password in plain text.

@@ -38,6 +38,10 @@ pub fn power(state: &State, power: &Power) -> power::Power {
         state: power.state.map(Into::into),
         may_flash: power.may_flash,
         cleaning_up: power.is_cleaning_up(),
+        has_unwanted_bios: power
+            .cleanup
+            .as_ref()
+            .is_some_and(|cleanup| cleanup.has_failed),
         seen_at: power.seen_at.map(Into::into),
         serial: power.identity.serial.clone(),
         guid: power.identity.guid.clone(),

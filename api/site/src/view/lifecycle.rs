@@ -9,9 +9,6 @@ use muster_types::values::to_json;
 use serde_json::{Value, json};
 use uuid::Uuid;
 
-/// How much of a report stands in a line of a timeline or in a finding.
-const REASON_CHARS_MAX: usize = 300;
-
 /// What people have set, as events have it.
 pub fn lifecycle(state: &State, lifecycle: &Lifecycle) -> Value {
     json!({
@@ -41,14 +38,9 @@ pub fn lifecycle_field(state: &State, machine: &Machine, name: &str) -> Option<V
     })
 }
 
-/// The first line of the report with which an installer failed at this time. Only the last report of a machine is kept.
+/// As [`State::reported_reason`], without secrets.
 pub fn reported_reason(state: &State, machine: Uuid, at: Timestamp) -> Option<String> {
-    let report = state.report(machine).filter(|report| report.at == at)?;
-    let line = report.body.trim_start().lines().next()?.trim_end();
-    let printable = line.chars().filter(|sign| !sign.is_control());
-    Some(hidden_text(&String::from_iter(
-        printable.take(REASON_CHARS_MAX),
-    )))
+    Some(hidden_text(&state.reported_reason(machine, at)?))
 }
 
 fn note(note: &ServiceNote) -> api::ServiceNote {

@@ -1,16 +1,16 @@
 //! Turns an earlier version of an object into what is written now. Secrets, installs, purposes and what jobs have
 //! stored do not go back in time.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use muster_input::{PASSWORD_HASH, keep_nothing};
 use muster_storage::State;
 use muster_storage::model::{
-    BIOS_PARAM, Bmc, HIDDEN, LOCAL, Listed as _, Machine, Object, Param, Webhook,
+    BIOS_PARAM, Bmc, HIDDEN, LOCAL, Listed as _, Machine, Object, Param, Webhook, bios_passwords,
 };
 use muster_storage::state::take_over;
 use muster_types::{Code, Problem};
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use super::versions::Version;
 
@@ -200,17 +200,34 @@ fn keep_params(object: &mut Object, present: Option<&Object>) -> Vec<String> {
         }
     }
     gone.retain(|name| !params.plain.contains_key(name));
-    let present_bios = present.and_then(|present| present.params()?.plain.get(BIOS_PARAM));
-    if let Some(Value::Object(settings)) = params.plain.get_mut(BIOS_PARAM) {
-        settings.retain(|setting, value| {
-            let is_lost =
-                *value == HIDDEN && present_bios.and_then(|bios| bios.get(setting)).is_none();
-            gone.extend(is_lost.then(|| format!("{BIOS_PARAM}.{setting}")));
-            !is_lost
-        });
-    }
+    gone.extend(keep_bios_passwords(params.plain, present));
     gone.iter()
         .map(|name| is_gone(&format!("params.{name}")))
+        .collect()
+}
+
+/// The same for the passwords in `bios-settings`.
+fn keep_bios_passwords(
+    params: &mut BTreeMap<String, Value>,
+    present: Option<&Object>,
+) -> Vec<String> {
+    let present = present.and_then(|present| present.params()?.plain.get(BIOS_PARAM));
+    let is_gone = |setting: &&str| present.and_then(|settings| settings.get(setting)).is_none();
+    let gone: Vec<String> = bios_passwords::hidden_in(params.get(BIOS_PARAM))
+        .filter(is_gone)
+        .map(str::to_owned)
+        .collect();
+    for setting in &gone {
+        bios_passwords::remove(params.get_mut(BIOS_PARAM), setting);
+    }
+    for setting in bios_passwords::hidden_in(present) {
+        let settings = params
+            .entry(BIOS_PARAM.to_owned())
+            .or_insert_with(|| json!({}));
+        bios_passwords::insert(Some(settings), setting, HIDDEN.into());
+    }
+    gone.iter()
+        .map(|setting| format!("{BIOS_PARAM}.{setting}"))
         .collect()
 }
 

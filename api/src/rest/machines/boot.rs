@@ -18,7 +18,9 @@ use muster_site::cluster_error::OrProblem as _;
 use muster_site::param_schemas::Declared;
 use muster_site::{prepare, visible};
 use muster_storage::access::{Rights, Target, Verb};
-use muster_storage::model::{Bootenv, HIDDEN, Machine, Object, ObjectKind, Template};
+use muster_storage::model::{
+    Bootenv, HIDDEN, Machine, Object, ObjectKind, Template, bios_passwords,
+};
 use muster_storage::state::Kept;
 use muster_types::machines::{self as api, DraftContents, EffectiveParam, RenderQuery};
 use muster_types::values::Page;
@@ -235,6 +237,7 @@ async fn params(
         let machine = lookup::machine(&access.rights, state, &key)?;
         let items = template::readable_params(&access.rights, state, machine)
             .into_iter()
+            .filter(|(name, _)| bios_passwords::setting_of(name).is_none())
             .map(|(name, found)| {
                 let from = secrets::source(found.from);
                 let (value, problem) = match found.value {

@@ -256,7 +256,7 @@ async fn hardware(
         let machine = lookup::machine(&access.rights, state, &key)?;
         access.rights.require(Verb::Read, &Target::machine(machine).field(fields::HARDWARE))?;
         let missing = || {
-            let why = format!("machine `{0}` has not said what it is made of; run `muster machines boot {0} --bootenv discovery`, and restart it", machine.name);
+            let why = format!("machine `{0}` has not reported its hardware; run `muster machines boot {0} --bootenv discovery`, and restart it", machine.name);
             Problem::new(Code::NotFound, why)
         };
         state.inventory(machine.uuid).map(|it| Json(view::inventory(it))).ok_or_else(missing)

@@ -11,10 +11,10 @@ use muster_types::limits::PAGE_MAX;
 use muster_types::liveness::AGENT;
 use muster_types::values::to_json;
 
-use crate::consent::Consent;
 use crate::media::AgentFile;
 use crate::requests::pages;
 use crate::resource::bulk::Many;
+use crate::resource::consent::Consent;
 use crate::resource::{Machines, Selector, each, search, stored, upload};
 use crate::{Context, Error, compat};
 

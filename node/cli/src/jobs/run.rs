@@ -15,8 +15,8 @@ use muster_types::values::to_json;
 use super::params::Params;
 use super::skipped::{self, SkipFlag};
 use super::{step_name, steps, wait};
-use crate::consent::{Consent, Review};
 use crate::duration::duration;
+use crate::resource::consent::{Consent, Review};
 use crate::resource::{Machines, Mode, plan};
 use crate::{Context, Error, compat, confirm, content};
 

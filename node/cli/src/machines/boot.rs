@@ -8,9 +8,9 @@ use muster_types::machines::{BootQuery, EXPLAIN_BOOT, Phase};
 use muster_types::objects::{GET_OBJECT, PATCH_OBJECT, PatchBody};
 use serde_json::json;
 
-use crate::consent::Consent;
 use crate::requests::{forced, list_of, matching};
 use crate::resource::bulk::Many;
+use crate::resource::consent::Consent;
 use crate::resource::{Machines, Mode, each, stored};
 use crate::{Context, Error, content};
 use muster_content::Catalog;
@@ -179,7 +179,9 @@ pub async fn run(context: &Context, options: &BootOptions) -> Result<(), Error> 
         )
         .await;
     };
-    consent.review_write(context, call.clone(), None).await?;
+    consent
+        .review_write(context, call.clone(), Vec::new())
+        .await?;
     consent
         .mode
         .write_briefly(

@@ -9,8 +9,8 @@ use muster_types::machines::{
     CANCEL_INSTALL, LABEL_MACHINE, LOCK_MACHINE, LabelChanges, NewLock, UNLOCK_MACHINE,
 };
 
-use crate::consent::Consent;
 use crate::resource::bulk::Many;
+use crate::resource::consent::Consent;
 use crate::resource::{Machines, Selection, Selector, each};
 use crate::{Context, Error};
 

@@ -8,10 +8,10 @@ use muster_client::Call;
 use muster_types::claims::{ClaimExtension, ClaimTransfer, EXTEND_CLAIM, TRANSFER_CLAIMS};
 
 use super::{claim, pools};
-use crate::consent::{Consent, Review};
 use crate::duration::duration;
 use crate::requests::warn;
 use crate::resource::Mode;
+use crate::resource::consent::{Consent, Review};
 use crate::{Context, Error};
 
 /// What `extend` takes.

@@ -106,6 +106,13 @@ impl Description {
         } else {
             &machine.bootenv
         };
+        let or = |text: String, otherwise: &str| {
+            if text.is_empty() && !machine.is_partial() {
+                otherwise.to_owned()
+            } else {
+                text
+            }
+        };
         vec![
             ("Name", machine.name.clone()),
             ("Description", self.description.clone()),
@@ -130,13 +137,22 @@ impl Description {
                     "unknown",
                 ),
             ),
-            ("In use", or(machine.in_use.join("; "), "no")),
+            (
+                "In use",
+                or(
+                    machine.in_use.as_deref().unwrap_or_default().join("; "),
+                    "no",
+                ),
+            ),
             ("Locked", lock.unwrap_or_default()),
             ("Labels", machine.label_list().join(", ")),
             ("Profiles", self.profiles.join(", ")),
             (
                 "Last seen",
-                machine.last_seen.as_ref().map_or("never".to_owned(), ago),
+                or(
+                    machine.last_seen.as_ref().map(ago).unwrap_or_default(),
+                    "never",
+                ),
             ),
         ]
     }
@@ -214,7 +230,10 @@ fn power(power: &Power) -> String {
             ago(&order.ordered_at)
         )
     });
-    sentence([state, action.unwrap_or_default()])
+    let bios = power
+        .has_unwanted_bios
+        .then(|| super::power::UNWANTED_BIOS.to_owned());
+    sentence([Some(state), action, bios].into_iter().flatten())
 }
 
 fn health(health: &MachineHealth) -> String {
@@ -234,12 +253,4 @@ fn sentence(parts: impl IntoIterator<Item = String>) -> String {
         .filter(|part| !part.is_empty())
         .collect::<Vec<_>>()
         .join("; ")
-}
-
-fn or(text: String, otherwise: &str) -> String {
-    if text.is_empty() {
-        otherwise.to_owned()
-    } else {
-        text
-    }
 }

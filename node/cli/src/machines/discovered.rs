@@ -49,7 +49,7 @@ pub enum DiscoveryVerb {
     ///
     /// Discovery rules may then install a machine that has them.
     ForgetMarks(marks::ForgetOptions),
-    /// Print what a known or discovered machine is made of, and what has changed.
+    /// Print the hardware of known or discovered machines, and what has changed.
     Hardware {
         #[command(flatten)]
         machines: Machines,

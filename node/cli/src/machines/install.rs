@@ -13,13 +13,13 @@ use muster_types::values::to_json;
 
 use super::boot::{Foreseen, provide};
 use super::power::{self, Pace};
-use crate::consent::Consent;
 use crate::duration::Timeout;
 use crate::output::ago;
 use crate::overview::{self, Overview};
 use crate::requests::{forced, if_allowed, warn};
 use crate::resource::Machines;
 use crate::resource::bulk::Many;
+use crate::resource::consent::Consent;
 use crate::resource::outcomes::Outcomes;
 use crate::{Context, Error, compat, media};
 use follow::FollowedInstall;
@@ -55,7 +55,7 @@ pub struct InstallOptions {
     /// Request the install even if the machine cannot boot the bootenv as it is now.
     #[arg(long)]
     force: bool,
-    /// With several machines: also install those that this bootenv has installed already.
+    /// With several machines or --mac: also install those that this bootenv has installed already.
     #[arg(long)]
     reinstall: bool,
     #[command(flatten)]
@@ -79,7 +79,6 @@ pub async fn run(context: &Context, mut options: InstallOptions) -> Result<(), E
     }
     media::before_install(context, &options.bootenv, mode).await?;
     let result = match options.machines.only() {
-        Some(machine) if options.wait => options.install_one_and_wait(context, machine).await,
         Some(machine) => options.install_one(context, machine).await,
         None => options.install_many(context).await,
     };
@@ -140,14 +139,34 @@ impl InstallOptions {
     }
 
     /// Asks if the install erases an OS, or cuts the power of a running machine.
-    async fn ask(&self, context: &Context, machine: &str) -> Result<(), Error> {
-        let mut effect = None;
+    async fn ask(&self, context: &Context, machine: &str, known: &Overview) -> Result<(), Error> {
+        // Nodes of 0.6.0 know nothing of disks, and send no plan.
+        let os = known.installed_os().filter(|_| known.disk.is_none());
+        let mut effects: Vec<String> = os
+            .map(|os| format!("loses its OS: {machine} ({os})"))
+            .into_iter()
+            .collect();
         if self.power && self.consent.asks() {
-            effect = power::effect_of_cut(context, machine).await?;
+            effects.extend(power::effect_of_cut(context, machine).await?);
         }
         self.consent
-            .review_write(context, self.request(machine), effect)
+            .review_write(context, self.request(machine), effects)
             .await
+    }
+
+    /// Whether --mac names a machine that has this OS. A script that is run again must not erase it.
+    fn has_installed(&self, known: &Overview) -> bool {
+        let is_added = !self.macs.is_empty() && self.has_macs(known);
+        is_added
+            && !self.reinstall
+            && known.open_install().is_none()
+            && known.installed_os() == Some(&self.bootenv)
+    }
+
+    fn has_macs(&self, machine: &Overview) -> bool {
+        self.macs
+            .iter()
+            .all(|mac| machine.macs.contains(&mac.to_string()))
     }
 
     fn requested(&self, machine: &str) -> String {
@@ -167,7 +186,23 @@ impl InstallOptions {
     }
 
     async fn install_one(&self, context: &Context, machine: &str) -> Result<(), Error> {
-        self.ask(context, machine).await?;
+        let known = match overview::of_key(context, machine).await {
+            Err(error) if error.is_outage() => return Err(error),
+            known => known.unwrap_or_default(),
+        };
+        if self.has_installed(&known) {
+            if context.printer.for_programs() {
+                return context.printer.object(&to_json(&known.install));
+            }
+            return context.printer.done(&format!(
+                "{machine} already has {}; to erase it and install it again, add --reinstall",
+                self.bootenv
+            ));
+        }
+        if self.wait {
+            return self.install_one_and_wait(context, machine, &known).await;
+        }
+        self.ask(context, machine, &known).await?;
         self.consent
             .mode
             .write(context, self.request(machine), &self.requested(machine))
@@ -183,16 +218,20 @@ impl InstallOptions {
         Ok(())
     }
 
-    async fn install_one_and_wait(&self, context: &Context, machine: &str) -> Result<(), Error> {
-        let known = overview::of_key(context, machine).await.unwrap_or_default();
-        let install = if let Some(install) = self.under_way(&known) {
+    async fn install_one_and_wait(
+        &self,
+        context: &Context,
+        machine: &str,
+        known: &Overview,
+    ) -> Result<(), Error> {
+        let install = if let Some(install) = self.under_way(known) {
             context.printer.done(&format!(
                 "{machine}: this install was requested {}",
                 ago(&install.ordered_at)
             ))?;
             install.clone()
         } else {
-            self.ask(context, machine).await?;
+            self.ask(context, machine, known).await?;
             let install = context.client.ask(self.request(machine)).await?;
             warn(&install.warnings);
             context.printer.done(&self.requested(machine))?;
@@ -207,22 +246,19 @@ impl InstallOptions {
 
     /// The install of a machine, if all that this command asks for is requested. So an interrupted wait can go on.
     fn under_way<'a>(&self, machine: &'a Overview) -> Option<&'a Install> {
-        let install = machine.install.as_ref().filter(|install| {
-            install.ended_at.is_none()
-                && install.bootenv == self.bootenv
-                && install.suspended != Some(true)
-        })?;
+        let install = machine
+            .open_install()
+            .filter(|install| install.bootenv == self.bootenv && install.suspended != Some(true))?;
         let action = machine
             .power
             .as_ref()
             .and_then(|power| power.order.as_ref());
         let is_started =
             install.phase == Phase::Open || action.is_some_and(|action| action.id >= install.order);
-        let has_macs = self
-            .macs
-            .iter()
-            .all(|mac| machine.macs.contains(&mac.to_string()));
-        (has_macs && (is_started || !self.power)).then_some(install)
+        let has_attempts = self
+            .attempts
+            .is_none_or(|attempts| attempts == install.attempts);
+        (self.has_macs(machine) && has_attempts && (is_started || !self.power)).then_some(install)
     }
 
     async fn follow(
@@ -274,12 +310,18 @@ impl InstallOptions {
 
     /// People get the outcomes of the requests first. Programs get them at the end, each with its install.
     async fn wait_for_many(&self, context: &Context, mut outcomes: Outcomes) -> Result<(), Error> {
+        if outcomes.items.is_empty() {
+            return Err(Error::NotFound(
+                "there is no install to wait for".to_owned(),
+            ));
+        }
         let installs = self.installs_to_follow(context, &outcomes).await?;
         let (requests, ended);
         if context.printer.for_programs() {
-            ended = self.follow(context, installs).await?;
+            ended = self.follow(context, installs).await;
             let by_name: BTreeMap<&String, &Install> = ended
                 .iter()
+                .flatten()
                 .map(|followed| (&followed.install.machine, &followed.install))
                 .collect();
             for item in &mut outcomes.items {
@@ -288,9 +330,9 @@ impl InstallOptions {
             requests = outcomes.report(context, self.consent.mode);
         } else {
             requests = outcomes.report(context, self.consent.mode);
-            ended = self.follow(context, installs).await?;
+            ended = self.follow(context, installs).await;
         }
-        follow::conclude(context, &ended).await.and(requests)
+        follow::conclude(context, &ended?).await.and(requests)
     }
 
     /// Those that were requested now, and those that were skipped because they are under way.

@@ -8,8 +8,8 @@ use muster_types::lifecycle::{
 };
 
 use super::changes::Targets;
-use crate::consent::{Consent, Review};
 use crate::requests::items;
+use crate::resource::consent::{Consent, Review};
 use crate::{Context, Error, confirm};
 
 /// What `maintenance` does.

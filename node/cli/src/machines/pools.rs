@@ -10,8 +10,8 @@ use muster_types::objects::GET_OBJECT;
 use serde_json::Value;
 
 use super::changes::Targets;
-use crate::consent::Review;
 use crate::requests::{items, warn};
+use crate::resource::consent::Review;
 use crate::resource::{Mode, stored};
 use crate::{Context, Error, confirm, content};
 

@@ -17,10 +17,10 @@ use serde::Serialize;
 use serde_json::json;
 
 use super::changes::Targets;
-use crate::consent::Review;
 use crate::output::{friendly, shown};
 use crate::requests::{pages, read, tell, told_in};
 use crate::resource::bulk::Many;
+use crate::resource::consent::{Consent, Review};
 use crate::resource::list::search;
 use crate::resource::outcomes::Outcomes;
 use crate::resource::write::Mode;
@@ -29,6 +29,8 @@ use crate::{Context, Error, confirm};
 
 /// What a command says if it has no BMC to ask.
 pub const NONE_SELECTED: &str = "no machine with a BMC matches";
+
+pub const UNWANTED_BIOS: &str = "BIOS values of an unfinished action may be pending";
 
 /// How long a node may take to ask a controller.
 pub const ASK_WAIT: Duration = Duration::from_secs(60);
@@ -126,16 +128,24 @@ impl PowerTargets {
             );
         }
         consent.ask(&review)?;
-        for machine in &machines.keys {
+        let mut rest = machines.keys.iter();
+        while let Some(machine) = rest.next() {
             let requested = format!("{machine}: the power action is requested");
-            request_one(
+            let result = request_one(
                 context,
                 for_one(machine).newer(),
                 &self.pace,
                 consent.mode,
                 &requested,
             )
-            .await?;
+            .await;
+            if result.is_err() && rest.len() > 0 {
+                eprintln!(
+                    "muster: nothing is done to {}",
+                    confirm::some_of(rest.as_slice())
+                );
+            }
+            result?;
         }
         Ok(())
     }
@@ -196,7 +206,7 @@ impl PowerTargets {
                 .review_write(
                     context,
                     for_one(machine),
-                    effect_of_cut(context, machine).await?,
+                    effect_of_cut(context, machine).await?.into_iter().collect(),
                 )
                 .await?;
         }
@@ -412,7 +422,13 @@ fn row(power: &Power) -> Vec<String> {
         state.to_owned(),
         friendly("seen_at", &power.seen_at),
         shown("", &action),
-        shown("", &power.problem),
+        shown(
+            "",
+            &power
+                .problem
+                .as_deref()
+                .or(power.has_unwanted_bios.then_some(UNWANTED_BIOS)),
+        ),
     ]
 }
 
@@ -429,6 +445,17 @@ async fn cancel(context: &Context, machines: Machines, flash_ended: bool) -> Res
                 .done(&format!("{machine} takes power actions again"))?;
         }
         return Ok(());
+    }
+    for machine in &machines.keys {
+        if ask(context, machine, false)
+            .await
+            .is_ok_and(|power| power.has_unwanted_bios && !is_open(&power))
+        {
+            Consent::default().ask(&Review::of(format!(
+                "{machine}: {UNWANTED_BIOS}; this accepts them"
+            )))?;
+            eprintln!("muster: warning: the next start of {machine} may apply pending BIOS values");
+        }
     }
     if let Some(machine) = machines.only() {
         context.client.send(call(machine)).await?;

@@ -6,9 +6,9 @@ use muster_types::claims::{Claim, ClaimedMachine, REBUILD_CLAIM, Rebuild};
 use muster_types::lifecycle::PlannedEffect;
 
 use super::claim::{self, ClaimInputs};
-use crate::consent::{Consent, Review};
 use crate::duration::Timeout;
 use crate::requests::{forced, read, warn};
+use crate::resource::consent::{Consent, Review};
 use crate::resource::{MachinesOrAll, plan};
 use crate::{Context, Error};
 

@@ -11,9 +11,9 @@ use muster_types::claims::{
 use muster_types::selector::quoted;
 
 use super::pools;
-use crate::consent::{Consent, Review};
 use crate::duration::Timeout;
 use crate::requests::warn;
+use crate::resource::consent::{Consent, Review};
 use crate::resource::{Machines, plan, until};
 use crate::{Context, Error, confirm};
 

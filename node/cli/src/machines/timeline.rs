@@ -100,5 +100,9 @@ pub fn detail(step: &BootStep) -> String {
     parts.extend(is_external.then(|| "from another DHCP server".to_owned()));
     parts.extend(step.attempt.map(|attempt| format!("attempt {attempt}")));
     parts.extend(Some(step.why.clone()).filter(|why| !why.is_empty()));
+    parts.extend(
+        (step.fact == Fact::Stalled)
+            .then(|| "no further request has come; look at its console".to_owned()),
+    );
     parts.join(", ")
 }

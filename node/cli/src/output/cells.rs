@@ -14,7 +14,7 @@ pub fn heading(field: &str) -> String {
         "available" => "valid",
         "held" => "claimed",
         "last_seen" => "seen",
-        "promised_until" => "expires",
+        "promised_until" | "valid_until" => "expires",
         "robot" => "service account",
         "system" => "OS",
         _ => field.trim_end_matches("_at"),

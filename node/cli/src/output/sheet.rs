@@ -10,7 +10,10 @@ pub fn csv(items: &[Value], columns: &[&str]) -> String {
         .iter()
         .map(|item| Vec::from_iter(columns.iter().map(|name| cell(&lookup(item, name)))));
     let mut writer = csv::Writer::from_writer(Vec::new());
-    for row in std::iter::once(header).chain(rows) {
+    for row in std::iter::once(header)
+        .chain(rows)
+        .skip(super::Layout::chosen().omits_header.into())
+    {
         // All rows have the same length, and memory takes every byte.
         let _ = writer.write_record(row);
     }

@@ -96,6 +96,14 @@ impl Column {
         self.cells.get(row).map_or("", String::as_str)
     }
 
+    fn heading_word_width(&self) -> usize {
+        self.cell(0)
+            .split(' ')
+            .map(|word| word.width())
+            .max()
+            .unwrap_or_default()
+    }
+
     fn is_empty(&self) -> bool {
         self.cells
             .iter()
@@ -125,7 +133,7 @@ fn fit(columns: &mut Vec<Column>, width: usize) {
             let narrowable = columns
                 .iter_mut()
                 .skip(1)
-                .filter(|column| column.width > narrowest.max(column.cell(0).width()));
+                .filter(|column| column.width > narrowest.max(column.heading_word_width()));
             let Some(widest) = narrowable.max_by_key(|column| column.width) else {
                 break;
             };
@@ -161,7 +169,13 @@ fn wrapped(mut cell: &str, width: usize) -> Vec<String> {
             return lines;
         }
         let start = start_of(cell, width);
-        let end = start.rfind([' ', ',']).map_or(start.len(), |at| at + 1);
+        let ends_a_word = cell
+            .strip_prefix(start)
+            .is_some_and(|rest| rest.starts_with(' '));
+        let end = start
+            .rfind([' ', ','])
+            .filter(|_| !ends_a_word)
+            .map_or(start.len(), |at| at + 1);
         let (line, rest) = cell.split_at(end);
         lines.push(line.trim_end().to_owned());
         cell = rest.trim_start();

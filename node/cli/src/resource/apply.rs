@@ -17,9 +17,9 @@ use serde_json::Value;
 use super::impact::{self, Said};
 use super::write::Mode;
 use super::{applied, diff, export, secrets};
-use crate::consent::Consent;
 use crate::files::{self, FileArgument, Written};
 use crate::requests::{Sent, forced, items, read, show, singular, tell_of_trial};
+use crate::resource::consent::Consent;
 use crate::{Context, Error, compat, confirm};
 
 /// How long a node may take to plan and write an apply with a few deletions.

@@ -14,8 +14,8 @@ use serde_json::json;
 
 use super::outcomes::Outcomes;
 use super::{Selection, impact};
-use crate::consent::{Consent, Review};
 use crate::requests::{Sent, items, singular};
+use crate::resource::consent::{Consent, Review};
 use crate::{Context, Error, confirm};
 
 /// How long a node may take for one piece: the time in which it plans writes, and the time for the last ones.

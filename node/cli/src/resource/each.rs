@@ -6,9 +6,10 @@ use futures::{StreamExt as _, TryStreamExt as _};
 use muster_client::{Call, Error as ClientError};
 use muster_types::bulk::{BulkItem, Outcome};
 use muster_types::lifecycle::PlannedEffect;
+use muster_types::values::to_json;
 use serde_json::{Value, json};
 
-use crate::requests::{Sent, read};
+use crate::requests::{Sent, read, told_in};
 use crate::resource::bulk::Many;
 use crate::resource::outcomes::Outcomes;
 use crate::resource::selection::REQUESTS_AT_ONCE;
@@ -71,22 +72,29 @@ pub async fn send(
             Ok::<_, Error>(context.client.json(mode.of(call(name).await?)).await?)
         });
         for (name, answer) in some.iter().zip(futures::future::join_all(writes).await) {
-            items.push(match answer {
-                Ok(answer) => {
-                    json!({"key": name, "outcome": Outcome::Done, "warnings": answer["warnings"]})
-                }
-                Err(error) if error.is_outage() => {
-                    failure = Some(error);
-                    json!({"key": name, "outcome": Outcome::Left})
-                }
-                Err(error) => {
-                    json!({"key": name, "outcome": Outcome::Refused, "reason": error.to_string()})
-                }
-            });
+            items.push(item(name, &answer));
+            failure = failure.or(answer.err().filter(Error::is_outage));
         }
     }
-    let items = Sent::<BulkItem>::all(items)?;
-    Outcomes::new(items, failure)
+    Outcomes::new(Sent::all(items)?, failure)
+}
+
+/// The answer to one write, as the item of a bulk request.
+fn item(name: &str, answer: &Result<Value, Error>) -> Value {
+    let mut item = BulkItem {
+        key: name.to_owned(),
+        outcome: Outcome::Done,
+        ..BulkItem::default()
+    };
+    match answer {
+        Ok(answer) => item.told = told_in(answer).unwrap_or_default(),
+        Err(error) if error.is_outage() => item.outcome = Outcome::Left,
+        Err(error) => (item.outcome, item.reason) = (Outcome::Refused, Some(error.to_string())),
+    }
+    if let Err(Error::Api(ClientError::Problem { code, .. })) = answer {
+        item.code = read(&code.as_str().into()).ok();
+    }
+    to_json(&item)
 }
 
 /// The answer for each machine that gives one. With several machines, a refusal is printed, and hides no other answer.

@@ -15,8 +15,8 @@ use serde_json::{Map, Value};
 
 use super::export::{document, writable};
 use super::impact::Said;
-use crate::consent::Consent;
 use crate::requests::{forced, matching, tell_of_trial, told_in};
+use crate::resource::consent::Consent;
 use crate::{Context, Error, confirm, files};
 
 /// How often the changes are merged while others keep writing.

@@ -5,8 +5,8 @@ use muster_model::ObjectKind;
 use muster_types::writes::{CAN_HURT, Told};
 use serde::de::DeserializeOwned;
 
-use crate::consent::{Consent, Review};
 use crate::requests::{tell, warn};
+use crate::resource::consent::{Consent, Review};
 use crate::{Context, Error};
 
 /// Whether nodes may have to say something about a change of this resource.

@@ -3,6 +3,7 @@
 mod applied;
 mod apply;
 pub mod bulk;
+pub mod consent;
 pub mod diff;
 pub mod each;
 pub mod edit;
@@ -114,6 +115,12 @@ async fn get_selected(
     resource: &str,
     selection: &Selection,
 ) -> Result<(), Error> {
+    if context.printer.is_names() {
+        let keys = selection.resolve(context, resource).await?;
+        return context
+            .printer
+            .table(["KEY"], keys.into_iter().map(|key| vec![key]));
+    }
     if let Some(key) = selection.only() {
         return get(context, resource, key).await;
     }

@@ -67,9 +67,15 @@ impl Outcomes {
             .iter()
             .filter_map(|item| item.changes.as_ref())
             .flatten();
-        context
-            .printer
-            .text(&changes.map(diff::lines).collect::<String>())?;
+        let has_plan = self
+            .items
+            .iter()
+            .any(|item| item.outcome == Outcome::Done && item.plan.is_some());
+        if plan::needs_diff(context, has_plan) {
+            context
+                .printer
+                .text(&changes.map(diff::lines).collect::<String>())?;
+        }
         let rows = self.items.iter().map(|item| {
             let word = if item.outcome == Outcome::Done {
                 self.word_for_done(mode)
@@ -85,6 +91,11 @@ impl Outcomes {
                 word.to_owned() + &reason.unwrap_or_default(),
             ]
         });
+        if self.items.len() == 1 && context.printer.is_brief() {
+            return context
+                .printer
+                .done(&rows.flatten().collect::<Vec<_>>().join(": "));
+        }
         context.printer.table(["KEY", "RESULT"], rows)
     }
 

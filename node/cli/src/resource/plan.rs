@@ -37,3 +37,8 @@ pub fn erases_os(plan: &[PlannedMachine]) -> bool {
     plan.iter()
         .any(|planned| planned.effect == PlannedEffect::LosesOs)
 }
+
+/// On a terminal, a plan takes the place of the changed fields. `-o wide` shows both.
+pub fn needs_diff(context: &crate::Context, has_plan: bool) -> bool {
+    !(has_plan && context.printer.is_brief())
+}

@@ -18,16 +18,21 @@ pub async fn until<T>(
     mut look: impl AsyncFnMut() -> Result<Option<T>, Error>,
 ) -> Result<T, Error> {
     let (mut pause, mut answered) = (LOOKS.0, tokio::time::Instant::now());
+    let mut has_warned = false;
     loop {
         match look().await {
             Ok(Some(result)) => return Ok(result),
-            Ok(None) => answered = tokio::time::Instant::now(),
+            Ok(None) => (answered, has_warned) = (tokio::time::Instant::now(), false),
             Err(Error::Api(
                 ClientError::Unreachable { .. }
                 | ClientError::Problem {
                     status: 502..=504, ..
                 },
-            )) if answered.elapsed() < OUTAGE => {}
+            )) if answered.elapsed() < OUTAGE => {
+                if !std::mem::replace(&mut has_warned, true) {
+                    eprintln!("muster: the cluster does not answer; still waiting");
+                }
+            }
             Err(error) => {
                 eprintln!("muster: {advice}");
                 return Err(error);

@@ -71,6 +71,10 @@ pub async fn run(
             one,
             &format!("artifact {} is uploaded", crate::output::cell(one, "path")),
         ),
+        all if context.printer.is_brief() => context.printer.done(&format!(
+            "uploaded {} below {path}",
+            crate::output::counted(all.len(), "file")
+        )),
         _ => context.printer.list(uploaded, columns("artifacts")),
     }
 }

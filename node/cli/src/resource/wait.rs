@@ -1,17 +1,18 @@
 //! `muster RESOURCE wait`: ends when a condition holds, through whichever node is alive.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 use clap::Args;
-use futures::{StreamExt as _, TryStreamExt as _};
+use futures::StreamExt as _;
 use muster_client::{Call, Error as ClientError};
 use muster_types::objects::{WAIT, WaitQuery};
 use serde_json::Value;
 
 use super::Selection;
-use super::selection::REQUESTS_AT_ONCE;
 use crate::duration::Timeout;
 use crate::output::plain;
+use crate::overview::Overview;
 use crate::requests::singular;
 use crate::{Context, Error, overview, progress, terminal};
 
@@ -23,6 +24,9 @@ const GRACE: Duration = Duration::from_secs(7);
 
 /// How long it waits for a machine, whose status is shown between two requests.
 const MACHINE_TURN: Duration = Duration::from_secs(3);
+
+/// For how many objects the command waits at a time. The others follow when these have met the condition.
+const WAITS_AT_ONCE: usize = 100;
 
 /// The pause after no node has answered.
 const PAUSE: Duration = Duration::from_millis(500);
@@ -47,11 +51,11 @@ pub async fn run(context: &Context, resource: &str, options: WaitOptions) -> Res
         begun: Instant::now(),
         timeout: options.timeout.0.unwrap_or(TIMEOUT_DEFAULT),
     };
-    let keys = options.selection.find_some(context, resource).await?;
-    let waits = futures::stream::iter(&keys)
-        .map(|key| wait.until_met(key))
-        .buffered(REQUESTS_AT_ONCE);
-    let mut objects: Vec<Value> = progress::step("waiting", waits.try_collect()).await?;
+    let keys = match options.condition.trim() {
+        "deleted" => options.selection.find(context, resource).await?,
+        _ => options.selection.find_some(context, resource).await?,
+    };
+    let mut objects = progress::step("waiting", wait.until_all_met(&keys)).await?;
     match options.selection.only() {
         _ if !context.printer.for_programs() => Ok(()),
         Some(_) => context.printer.object(&objects.pop().unwrap_or_default()),
@@ -76,6 +80,26 @@ impl Wait<'_> {
         self.resource == "machines"
     }
 
+    /// Returns the objects in the order of their keys. A time-out names all that are late; any other error ends the wait.
+    async fn until_all_met(&self, keys: &[String]) -> Result<Vec<Value>, Error> {
+        let waits = futures::stream::iter(keys.iter().enumerate())
+            .map(|(index, key)| async move { (index, self.until_met(key).await) });
+        let mut waits = waits.buffer_unordered(WAITS_AT_ONCE);
+        let (mut objects, mut late) = (BTreeMap::new(), BTreeSet::new());
+        while let Some((index, result)) = waits.next().await {
+            match result {
+                Err(Error::TimedOut(why)) => late.extend([why]),
+                result => objects.extend([(index, result?)]),
+            }
+        }
+        if late.is_empty() {
+            return Ok(objects.into_values().collect());
+        }
+        Err(Error::TimedOut(
+            late.into_iter().collect::<Vec<_>>().join("\nmuster: "),
+        ))
+    }
+
     /// Returns the object when it meets the condition.
     async fn until_met(&self, key: &str) -> Result<Value, Error> {
         // The first request does not wait. It shows whether any node can do this at all.
@@ -98,13 +122,22 @@ impl Wait<'_> {
                     ))?;
                     return Ok(answer.object);
                 }
-                Err(ClientError::Problem {
-                    code, detail, body, ..
-                }) if code == "not_met" => {
+                Err(ClientError::Problem { code, body, .. }) if code == "not_met" => {
+                    let (state, has_failed) = self.state(key, &body["values"]).await;
                     if self.left().is_zero() {
-                        return Err(Error::TimedOut(detail));
+                        return Err(Error::TimedOut(format!(
+                            "{} `{key}` did not meet `{}` in time: {state}",
+                            singular(self.resource),
+                            self.condition
+                        )));
                     }
-                    self.tell_state(key, &body["values"], &mut last_state).await;
+                    // A change or a failure may never lead to the condition.
+                    if last_state
+                        .replace(state.clone())
+                        .map_or(has_failed, |last| last != state)
+                    {
+                        eprintln!("muster: {key}: {state}; still waiting");
+                    }
                     has_warned = false;
                 }
                 Err(error) if !self.left().is_zero() && may_pass(&error, last_state.is_some()) => {
@@ -123,32 +156,22 @@ impl Wait<'_> {
         }
     }
 
-    /// Tells of a change or a failure, because it may never lead to the condition.
-    async fn tell_state(&self, key: &str, values: &Value, last: &mut Option<String>) {
+    /// Where an object stands, and whether it is a machine that has failed. `values` has the fields of the condition.
+    async fn state(&self, key: &str, values: &Value) -> (String, bool) {
         let mut machine = None;
         if self.is_for_machines() {
             machine = overview::of_key(self.context, key).await.ok();
         }
-        let state = match &machine {
-            Some(machine) => machine.status_with_reason(),
-            None => {
-                let fields = values.as_object().into_iter().flatten();
-                fields
-                    .map(|(field, value)| format!("{field} is {}", plain(value)))
-                    .collect::<Vec<_>>()
-                    .join(", ")
+        let mut parts: Vec<String> = machine.iter().map(Overview::status_with_reason).collect();
+        for (field, value) in values.as_object().into_iter().flatten() {
+            if machine.is_none() || !matches!(field.as_str(), "status" | "phase") {
+                parts.push(format!("{field} is {}", plain(value)));
             }
-        };
-        let has_failed = machine.is_some_and(|machine| machine.has_failed());
-        if last
-            .replace(state.clone())
-            .map_or(has_failed, |last| last != state)
-        {
-            eprintln!(
-                "muster: {key}: {}; still waiting",
-                terminal::one_line(&state)
-            );
         }
+        (
+            terminal::one_line(&parts.join(", ")),
+            machine.is_some_and(|machine| machine.has_failed()),
+        )
     }
 }
 

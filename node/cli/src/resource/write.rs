@@ -18,13 +18,13 @@ use super::bulk::Many;
 use super::impact::Said;
 use super::selection::key_field;
 use super::{Selection, diff, plan};
-use crate::consent::Consent;
 use crate::files::{self, Contents, FileArgument};
 use crate::node_removal;
 use crate::output::cell;
 use crate::requests::{
     forced, items, list_of, matching, pages, show, singular, tell, tell_of_trial, told_in,
 };
+use crate::resource::consent::Consent;
 use crate::{Context, Error};
 
 /// Whether a command writes.
@@ -88,15 +88,19 @@ impl Mode {
 
     /// Prints the answers of dry runs.
     pub fn print_changes(self, context: &Context, answers: Vec<Value>) -> Result<(), Error> {
+        let mut has_plan = false;
         for answer in &answers {
             tell_of_trial(&told_in(answer)?);
             let planned: Option<Vec<PlannedMachine>> = crate::requests::read(&answer["plan"])?;
             plan::tell(planned.iter().flatten());
+            has_plan |= planned.is_some_and(|plan| !plan.is_empty());
         }
-        diff::print(
-            context.printer,
-            answers.into_iter().flat_map(items).collect(),
-        )?;
+        if plan::needs_diff(context, has_plan) {
+            diff::print(
+                context.printer,
+                answers.into_iter().flat_map(items).collect(),
+            )?;
+        }
         self.remind();
         Ok(())
     }
@@ -129,7 +133,7 @@ impl Target {
             selection: &self.selection,
             verb,
             consent: self.consent,
-            is_disruptive: false,
+            is_disruptive: true,
         })
     }
 

@@ -7,9 +7,9 @@ use muster_render::kernel::{Line, loaded};
 use muster_render::machine_token;
 use muster_render::template::trial::{self, Case, Overlay};
 use muster_render::template::{self, Job, NodeView, RenderContext};
-use muster_site::unknown_machines::{self, BootRequest, BootStage};
+use muster_site::unknown_machines::{BootRequest, BootStage};
 use muster_storage::model::{Attempt, Install, LOCAL, Mac, Machine, Settings, Step};
-use muster_storage::state::{BootTarget, DISCOVERY};
+use muster_storage::state::{BootClient, BootTarget, DISCOVERY};
 use muster_storage::{State, Timestamp};
 use uuid::Uuid;
 
@@ -313,7 +313,7 @@ fn plan(
     keyring: Option<&Keyring>,
     heading: &mut Heading,
 ) -> Result<Work, Unopened> {
-    let plan = unknown_machines::boot_plan(state, mac, state.boot_subnet(heading.address));
+    let plan = state.boot_plan_in(&BootClient { mac }, state.boot_subnet(heading.address));
     heading.machine = plan.machine.map(|machine| machine.name.clone());
     heading.provenance = Provenance::of_script(state, &plan);
     heading.rule = plan.rule;

@@ -1,7 +1,6 @@
 //! What keeps machines from being switched or discovered, and jobs from going on.
 
 use muster_render::agent;
-use muster_site::unknown_machines::install_command;
 use muster_storage::model::{Arch, BmcCause, Mac};
 use muster_storage::state::{DISCOVERED_MAX, PendingAction};
 
@@ -146,9 +145,8 @@ fn of_held_unknown(macs: &[Mac]) -> Option<Finding> {
     };
     let meaning = "it may be a new server, a machine with a mistyped MAC, or somebody's PC that tries PXE first";
     let next = format!(
-        "see `muster machines unknown`, then run `{}`; to let such machines boot their disks, run \
-         `muster settings patch cluster -p 'unknown_bootenv: local'`",
-        install_command(*first)
+        "see `muster machines unknown`, then run `muster machines install NAME --mac {first} --bootenv OS`; to let \
+         such machines boot their disks, run `muster settings patch cluster -p 'unknown_bootenv: local'`",
     );
     Some(found(Severity::Note, "discovery", finding, meaning, next))
 }

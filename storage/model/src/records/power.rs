@@ -277,6 +277,11 @@ impl BmcChange {
 }
 
 impl PowerOrder {
+    /// Whether it gives each of these BIOS settings a value of its own.
+    pub fn sets_all(&self, settings: &crate::BiosSettings) -> bool {
+        matches!(self.change.as_deref(), Some(BmcChange::Bios(wanted)) if settings.keys().all(|name| wanted.contains_key(name)))
+    }
+
     /// Its action and its change, for the audit log.
     pub fn summary(&self) -> String {
         match &self.change {
@@ -305,7 +310,12 @@ impl Power {
         self.cleanup
             .as_ref()
             .filter(|_| !must_wait && !self.may_flash)
-            .filter(|cleanup| !cleanup.has_failed || self.waiting_start().is_some())
+            .filter(|cleanup| {
+                !cleanup.has_failed
+                    || self.open_order().is_some_and(|order| {
+                        order.action != PowerAction::Eject && !order.sets_all(&cleanup.bios)
+                    })
+            })
     }
 
     /// Whether a clean-up has yet to be tried.
@@ -313,13 +323,6 @@ impl Power {
         self.cleanup
             .as_ref()
             .is_some_and(|cleanup| !cleanup.has_failed)
-    }
-
-    /// The open action, if it has not begun and may start the machine.
-    pub fn waiting_start(&self) -> Option<&PowerOrder> {
-        self.open_order().filter(|order| {
-            order.step.is_none() && !order.action.ends_off() && order.action != PowerAction::Eject
-        })
     }
 
     /// Whether its latest order is of this batch.

@@ -602,7 +602,7 @@ impl State {
                 it.state,
                 it.problem.clone(),
                 it.may_flash,
-                it.is_cleaning_up(),
+                it.cleanup.as_ref().map(|cleanup| cleanup.has_failed),
                 it.order.as_ref().map(|it| (it.order, it.phase)),
             )
         };

@@ -391,6 +391,10 @@ fn no_action_starts_a_machine_with_bios_values_that_could_not_be_withdrawn() {
         });
     };
     fail_cleanup(&mut world);
+    // New values would replace them, but this action does not get that far.
+    world.run(change(machine, json!({"bios": {"BootMode": "Uefi"}})));
+    assert_eq!(due_cleanup(&world), None);
+    world.run(PowerCommand::Cancel { machine });
     for action in [PowerAction::Netboot, PowerAction::On] {
         world.run(order(machine, action));
         fail_cleanup(&mut world);

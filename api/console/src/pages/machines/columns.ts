@@ -94,6 +94,7 @@ export function columnsOf(cells: Cells, traits: Traits): Column<Detailed>[] {
       order: ({ health }) => health && LEVELS.findIndex(({ level }) => level === health.status),
       cell: cells.health,
       width: HEALTH_WIDTH,
+      isExportedLast: true,
       isWide: !hasFaults,
       isExtra: !hasHealth,
     },

@@ -8,12 +8,12 @@ use muster_render::kernel::{Line, PXELINUX_LACKS_NAMED_INITRDS, loaded};
 use muster_render::template::{self, Job, NodeView, RenderContext};
 use muster_render::{machine_token, virtual_media};
 use muster_site::node::About;
-use muster_site::{unknown_machines, view, visible};
+use muster_site::{view, visible};
 use muster_storage::access::{Rights, Scope, Target, Verb};
 use muster_storage::model::{
     Arch, Bootenv, ClientKey, Mac, Machine, Medium, ObjectKind, Platform, Sha256, iso_path,
 };
-use muster_storage::state::{BootSubnet, BootTarget, UsualLoader};
+use muster_storage::state::{BootClient, BootSubnet, BootTarget, UsualLoader};
 use muster_types::machines::{self as api, BootFile, BootPlan, BootQuery};
 use muster_types::values::{Fields, to_json};
 use muster_types::{Code, Problem, fields};
@@ -192,7 +192,7 @@ fn explain_in(
     node: &NodeView,
     nodes: &[NodeView],
 ) -> (BootPlan, Option<Arguments>) {
-    let mut plan = unknown_machines::boot_plan(state, mac, location.subnet(state));
+    let mut plan = state.boot_plan_in(&BootClient { mac }, location.subnet(state));
     let known_arch = known_arch(state, mac);
     // The plan of a machine that nobody has accepted does not know its architecture.
     if plan.machine.is_none()

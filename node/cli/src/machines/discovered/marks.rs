@@ -10,6 +10,7 @@ use muster_types::values::to_json;
 use crate::output::with_header;
 use crate::requests::read;
 use crate::resource::Mode;
+use crate::resource::consent::{Consent, Review};
 use crate::{Context, Error, confirm};
 
 /// `muster machines forget-marks`.
@@ -39,6 +40,9 @@ pub async fn count(context: &Context) -> Result<(), Error> {
         return context.printer.object(&answer);
     }
     let counts: MarkCounts = read(&answer)?;
+    if counts.total == 0 {
+        return context.printer.done("former MACs and serials: 0");
+    }
     let table = |title, counts: &[MarkCount]| {
         let rows = counts
             .iter()
@@ -75,11 +79,17 @@ pub async fn forget(context: &Context, options: ForgetOptions) -> Result<(), Err
     if options.mode.dry_run {
         options.mode.remind();
     } else {
-        if !options.yes {
-            confirm::require(&format!(
-                "Rules may then install a machine that has one of these {selected} MACs and serials. Forget them?"
-            ))?;
+        let effect = format!(
+            "this forgets {selected} MACs and serials; rules may then install a machine that has one of them"
+        );
+        Consent {
+            yes: options.yes,
+            mode: options.mode,
         }
+        .ask(&Review {
+            needs_yes: true,
+            ..Review::of(effect)
+        })?;
         while context.client.ask(call()).await?.remaining > 0 {}
     }
     if context.printer.for_programs() {

@@ -11,8 +11,8 @@ use muster_types::values::Time;
 
 use crate::machines::timeline;
 use crate::overview::{self, Overview};
-use crate::requests::if_allowed;
-use crate::resource::{stored, until};
+use crate::requests::{if_allowed, read};
+use crate::resource::{search, stored, until};
 use crate::{Context, Error, progress, terminal};
 
 pub const GOES_ON: &str = "the cluster goes on with the installs; see `muster machines list`";
@@ -23,6 +23,9 @@ const OTHER_LOGINS: [(&str, Option<&str>); 3] = [
     ("fedora-coreos", Some("core")),
     ("talos", None),
 ];
+
+/// With more machines than this, no `ssh` commands are printed.
+const LOGINS_MAX: usize = 200;
 
 /// An install that is followed.
 pub struct FollowedInstall {
@@ -86,28 +89,51 @@ impl Follower<'_> {
             .values_mut()
             .filter(|install| install.result.is_none())
             .collect();
-        let uuids: Vec<String> = open
-            .iter()
-            .map(|followed| followed.install.uuid.clone())
-            .collect();
-        let found = overview::by(self.context, "uuid", &uuids)
-            .await?
-            .into_iter();
-        let mut machines: BTreeMap<String, Overview> = found
-            .map(|machine| (machine.uuid.clone(), machine))
-            .collect();
-        if self.context.client.was_stale() && machines.len() < uuids.len() {
+        let mut machines = self.machines(&open).await?;
+        if self.context.client.was_stale() && machines.len() < open.len() {
             return Ok(());
         }
+        let is_alone = open.len() == 1;
         for followed in open {
             match machines.remove(&followed.install.uuid) {
                 // Nearly every step changes `last_seen`, so a large rack needs few requests.
-                Some(machine) if machine == followed.machine && uuids.len() > 1 => {}
+                Some(machine) if machine == followed.machine && !is_alone => {}
                 Some(machine) => self.advance(followed, machine).await?,
-                None => followed.result = Some(Err("the machine was deleted".to_owned())),
+                None => {
+                    followed.result = Some(Err(
+                        "the machine was deleted, or you may no longer read it".to_owned(),
+                    ))
+                }
             }
         }
         Ok(())
+    }
+
+    /// The machines of these installs by their UUIDs, and perhaps others.
+    async fn machines(
+        &self,
+        open: &[&mut FollowedInstall],
+    ) -> Result<BTreeMap<String, Overview>, Error> {
+        let by_uuid = |found: Vec<Overview>| {
+            found
+                .into_iter()
+                .map(|machine| (machine.uuid.clone(), machine))
+        };
+        let mut machines = BTreeMap::new();
+        if open.len() > overview::KEYS_PER_SEARCH {
+            // Each search reads all machines, so one of them finds most.
+            let under_way = search("machines", Some("phase in (armed, open)"));
+            machines.extend(by_uuid(read(
+                &overview::fields(self.context, under_way, &[]).await?.into(),
+            )?));
+        }
+        let uuids = open.iter().map(|followed| &followed.install.uuid);
+        let others: Vec<String> = uuids
+            .filter(|uuid| !machines.contains_key(*uuid))
+            .cloned()
+            .collect();
+        machines.extend(by_uuid(overview::by(self.context, "uuid", &others).await?));
+        Ok(machines)
     }
 
     async fn advance(
@@ -130,8 +156,15 @@ impl Follower<'_> {
             )));
             return Ok(());
         }
-        let steps =
-            if_allowed(timeline::steps(self.context, &machine.uuid).await)?.unwrap_or_default();
+        let has_booted = machine
+            .last_seen
+            .as_ref()
+            .is_some_and(|seen| since_request(&install, seen).is_some());
+        let mut steps = Vec::new();
+        if has_booted || install.phase != Phase::Armed {
+            steps =
+                if_allowed(timeline::steps(self.context, &machine.uuid).await)?.unwrap_or_default();
+        }
         for step in steps.iter().filter(|step| step.fact != Fact::Install) {
             let text = step_text(step);
             let elapsed = since_request(&install, &step.at)
@@ -242,7 +275,7 @@ pub async fn conclude(context: &Context, ended: &[FollowedInstall]) -> Result<()
             Some(Err(why)) => {
                 failures.push(format!("{}: {}", install.machine, terminal::one_line(why)))
             }
-            _ if context.printer.for_programs() => {}
+            _ if context.printer.for_programs() || ended.len() > LOGINS_MAX => {}
             _ if ended.len() == 1 => logins.extend(ssh_command(context, machine, install).await),
             _ => logins.extend(
                 ssh_command(context, machine, install)

@@ -254,7 +254,6 @@ impl State {
 fn unowned(mac: Mac) -> String {
     format!(
         "no machine owns the MAC {mac}; to provision this machine, run on a node:\n\
-         muster machines add NAME --mac {mac}\n\
-         muster machines install NAME --bootenv BOOTENV"
+         muster machines install NAME --mac {mac} --bootenv OS"
     )
 }

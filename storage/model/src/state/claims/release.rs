@@ -273,7 +273,12 @@ impl State {
         let known = self.named_machine(pooled.machine)?;
         let mut machine = known.clone();
         machine.params.retain(|name, _| !pooled.kept.contains(name));
-        machine.sealed.retain(|name, _| !pooled.kept.contains(name));
+        machine.sealed.retain(|name, _| {
+            !pooled
+                .kept
+                .iter()
+                .any(|kept| kept == crate::bios_passwords::param_of(name))
+        });
         self.strip_purposes(&mut machine);
         if machine != *known {
             self.write_object(context, Object::Machine(machine));

@@ -166,21 +166,25 @@ impl State {
         if install.phase != InstallPhase::Failed || disk.since > Some(ended.at) {
             return None;
         }
+        let why = self
+            .reported_reason(install.machine, ended.at)
+            .unwrap_or_else(|| ended.why.clone());
+        Some(format!("{}: {why}", install.bootenv))
+    }
+
+    /// The first line of the report with which an installer failed at this time. Only the last report of a machine is kept.
+    pub fn reported_reason(&self, machine: uuid::Uuid, at: crate::Timestamp) -> Option<String> {
         let report = self
             .reports
-            .get(&install.machine)
-            .filter(|report| report.at == ended.at);
-        let mut lines = report
-            .iter()
-            .flat_map(|report| report.body.lines())
-            .map(str::trim);
-        let text = lines.find(|line| !line.is_empty()).unwrap_or(&ended.why);
-        let printable = text.chars().filter(|sign| !sign.is_control());
-        Some(format!(
-            "{}: {}",
-            install.bootenv,
-            String::from_iter(printable.take(REPORT_CHARS_MAX))
-        ))
+            .get(&machine)
+            .filter(|report| report.at == at)?;
+        let line = report.body.trim_start().lines().next()?.trim_end();
+        Some(
+            line.chars()
+                .filter(|sign| !sign.is_control())
+                .take(REPORT_CHARS_MAX)
+                .collect(),
+        )
     }
 }
 

@@ -4,8 +4,8 @@
 use crate::command::{Claimant, Rejection};
 use crate::state::table::{Context, State};
 use crate::{
-    BiosSettings, BmcChange, Cleanup, Feature, Power, PowerAction, PowerOrder, PowerPhase,
-    PowerState, PowerStep, Turn,
+    BmcChange, Cleanup, Feature, Power, PowerAction, PowerOrder, PowerPhase, PowerState, PowerStep,
+    Turn,
 };
 
 impl State {
@@ -27,6 +27,9 @@ impl State {
         if !self.supports(Feature::PowerCleanup) || power.may_flash || self.is_paused() {
             return;
         }
+        power.cleanup.take_if(|cleanup| {
+            cleanup.has_failed && order.phase == PowerPhase::Done && order.sets_all(&cleanup.bios)
+        });
         let mut cleanup = Cleanup {
             order: order.order,
             ..power.cleanup.take().unwrap_or_default()
@@ -39,6 +42,7 @@ impl State {
             Some(BmcChange::Bios(settings)) => {
                 cleanup.bios.extend(settings.clone());
                 cleanup.task.clone_from(&order.task);
+                cleanup.has_failed = false;
             }
             Some(BmcChange::VirtualMedia) => cleanup.media = true,
             Some(BmcChange::Firmware(_)) | None => {}
@@ -103,13 +107,9 @@ impl State {
                 };
                 power.cleanup = retry.is_needed().then_some(retry);
             }
-            Some(_)
-                if power
-                    .waiting_start()
-                    .is_some_and(|order| sets_all(order, &cleanup.bios)) => {}
             Some(why) => {
                 power.cleanup = Some(cleanup);
-                if power.waiting_start().is_some() {
+                if power.due_cleanup().is_some() {
                     let name = &self.named_machine(by.machine)?.name;
                     let why = format!(
                         "BIOS settings of an unfinished action may still be pending ({why}); to accept them, run `muster machines power cancel {name}`, and try again"
@@ -135,11 +135,6 @@ impl State {
             _ => Err(Rejection::Conflict(super::BMC_IN_USE.to_owned())),
         }
     }
-}
-
-/// Whether an action gives each of these BIOS settings a value of its own.
-fn sets_all(order: &PowerOrder, settings: &BiosSettings) -> bool {
-    matches!(order.change.as_deref(), Some(BmcChange::Bios(wanted)) if settings.keys().all(|name| wanted.contains_key(name)))
 }
 
 /// A new action decides whether the machine runs. If it does not get as far as that, it owes the start.

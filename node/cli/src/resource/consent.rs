@@ -91,10 +91,10 @@ impl Consent {
         self,
         context: &Context,
         write: Call<A, B, Q>,
-        effect: Option<String>,
+        effects: Vec<String>,
     ) -> Result<(), Error> {
         let reviewed = self.review(context, write.rehearsed(), |foreseen| Review {
-            effects: effect.into_iter().collect(),
+            effects,
             plan: foreseen.plan.clone(),
             warnings: foreseen.hurts.clone(),
             needs_yes: false,
