@@ -11,21 +11,41 @@
 {%- set kinds = [document.kind for document in others] -%}
 {%- set link_kinds = ["LinkConfig", "BondConfig", "BridgeConfig", "VLANConfig", "DHCPv4Config", "DHCPv6Config"] -%}
 {%- set network = main.machine.network or {} -%}
+{%- set netplan = params.network if params.network and not params["network-hook"] else {} -%}
+{%- set links = {...(netplan.ethernets or {}), ...(netplan.bonds or {}), ...(netplan.bridges or {}), ...(netplan.vlans or {})} -%}
 
 {#- `talosctl gen config` names /dev/sda by default, so the disk of the config never counts. -#}
 {%- set chosen %}{% include "talos/disk" %}{% endset -%}
-{%- set install = main.machine.install or {} -%}
-{%- set install = {...install, "disk": none, "diskSelector": none, ...(chosen | from_yaml)} -%}
-{%- set settings = {...main.machine, "install": install} -%}
+{%- set disk = chosen | from_yaml -%}
+{%- set settings = main.machine -%}
+{%- if "UnattendedInstallConfig" not in kinds -%}
+  {%- set choice = {"disk": disk.path or none, "diskSelector": disk if disk.serial or disk.wwid else none} -%}
+  {%- set settings = {...settings, "install": {...(settings.install or {}), ...choice} } -%}
+{%- endif -%}
 {%- if params["http-proxy"] -%}
   {%- set proxy = params["http-proxy"] -%}
-  {%- set settings = {...settings, "env": {"http_proxy": proxy, "https_proxy": proxy, ...(settings.env or {})} } -%}
+  {%- set no_proxy %}{% include "talos/no-proxy" %}{% endset -%}
+  {%- set env = {"http_proxy": proxy, "https_proxy": proxy, "no_proxy": no_proxy, ...(settings.env or {})} -%}
+  {%- set settings = {...settings, "env": env} -%}
 {%- endif -%}
 {{ {...main, "machine": settings} | json }}
-{%- for document in others %}{% if document.kind != "HostnameConfig" or document.hostname %}
+{%- for document in others %}
+{%- if document.kind == "UnattendedInstallConfig" %}
+{%- set match %}{% include "talos/disk-match" %}{% endset %}
+{%- set provisioning = {...(document.provisioning or {}), "diskSelector": {"match": match} } %}
+---
+{{ {...document, "provisioning": provisioning} | json }}
+{%- elif document.kind != "ResolverConfig" and (document.kind != "HostnameConfig" or document.hostname) %}
 ---
 {{ document | json }}
-{%- endif %}{% endfor %}
+{%- endif %}
+{%- endfor %}
+
+{%- set resolver = [document for document in others if document.kind == "ResolverConfig"] | first or {} %}
+{%- set hooked = render(template=params["network-hook"]) | from_yaml(all=true) if params["network-hook"] else [] %}
+{#- Talos takes only one such document, and each config of 1.14 has one. #}
+{%- set resolver = {...([document for document in hooked if document.kind == "ResolverConfig"] | first or {}), ...resolver} %}
+{%- include "talos/resolver" %}
 
 {%- if not network.hostname and not [document for document in others if document.kind == "HostnameConfig" and document.hostname] %}
 {%- set domain %}{% include "common/domain" %}{% endset %}
@@ -43,10 +63,10 @@ ntp: {servers: {{ params["ntp-servers"] | json }}}
 {%- endif %}
 
 {%- if params["network-hook"] %}
-{%- for document in render(template=params["network-hook"]) | from_yaml(all=true) %}
+{%- for document in hooked %}{% if document.kind != "ResolverConfig" %}
 ---
 {{ document | json }}
-{%- endfor %}
+{%- endif %}{% endfor %}
 # The network is from the template {{ params["network-hook"] | json }}.
 {%- elif params.network %}{% include "talos/network" %}
 {%- elif ipv6 and not network.interfaces and not [kind for kind in kinds if kind in link_kinds] %}

@@ -1,4 +1,6 @@
-{"machine":{"env":{"https_proxy":"http://proxy.example.org:3128","http_proxy":"http://proxy.example.org:3128"},"install":{"diskSelector":{"wwid":"*.5002538e40a1b2c3"},"disk":null,"image":"registry.example.org/installer:v1.12.6"},"ca":{"crt":"MACHINE-CA"},"token":"MACHINE-TOKEN","type":"worker"},"cluster":{"ca":{"crt":"CLUSTER-CA"},"controlPlane":{"endpoint":"https://192.0.2.5:6443"},"token":"CLUSTER-TOKEN"},"version":"v1alpha1"}
+{"machine":{"env":{"no_proxy":"localhost,127.0.0.1,::1,.svc,.cluster.local,192.0.2.5,10.0.0.0/8,172.16.0.0/12,192.168.0.0/16,fc00::/7,198.51.100.10/24","https_proxy":"http://proxy.example.org:3128","http_proxy":"http://proxy.example.org:3128"},"install":{"disk":null,"diskSelector":{"wwid":"*.5002538e40a1b2c3"},"image":"registry.example.org/installer:v1.12.6"},"ca":{"crt":"MACHINE-CA"},"token":"MACHINE-TOKEN","type":"worker"},"cluster":{"ca":{"crt":"CLUSTER-CA"},"controlPlane":{"endpoint":"https://192.0.2.5:6443"},"token":"CLUSTER-TOKEN"},"version":"v1alpha1"}
+---
+{"searchDomains":{"domains":["example.org"]},"nameservers":[{"address":"192.0.2.53"}],"kind":"ResolverConfig","apiVersion":"v1alpha1"}
 ---
 apiVersion: v1alpha1
 kind: HostnameConfig
@@ -69,8 +71,3 @@ name: "storage"
 up: true
 vlanID: 20
 parent: "bond0"
----
-apiVersion: v1alpha1
-kind: ResolverConfig
-nameservers: [{"address":"192.0.2.53"}]
-searchDomains: {domains: ["example.org"]}
