@@ -3,9 +3,11 @@
 mkdir -p /tmp/muster
 muster_failed=/tmp/muster/failed muster_notes=/tmp/muster/notes
 {% include "common/report.sh" %}
+{% include "common/confirm-install.sh" %}
 {% include "common/redact.sh" %}
 {% include "common/disks.sh" %}
 {% include "common/boot-order.sh" %}
+{% include "proxmox-ve/lease.sh" %}
 {%- if params["install-late"] %}
 {% include "common/late.sh" %}
 {%- endif %}
@@ -24,7 +26,19 @@ hide_boot_arguments() {
     mount --bind /tmp/muster/cmdline /proc/cmdline || fail "The kernel arguments could not be set. Nothing was erased."
 }
 
+# This runs before Proxmox looks at the network.
+prepare() {
+    muster_confirm_install restart_dhcp || exit 1
+    hide_boot_arguments
+}
+
 print_answers() {
+{%- if params["network-hook"] %}
+    if grep -q '^ *source *= *.from-dhcp' /muster-answer.toml; then read_lease; fi
+{%- elif not params.network %}
+    read_lease
+    write_lease
+{%- endif %}
 {%- if params["install-layout-hook"] and not params["install-disk"] %}
     cat /muster-answer.toml
 {%- else %}
@@ -51,6 +65,7 @@ set_up_system() {
 }
 
 run_installer() {
+    muster_confirm_install || exit 1
     proxmox-auto-installer || fail "Proxmox's installer has failed:
 $(tail -n 15 /tmp/auto_installer.log | muster_redact)"
     set_up_system
@@ -59,7 +74,7 @@ $(tail -n 15 /tmp/auto_installer.log | muster_redact)"
 }
 
 case $1 in
-    cmdline) hide_boot_arguments ;;
+    prepare) prepare ;;
     answers) print_answers ;;
     install) run_installer ;;
 esac

@@ -22,7 +22,7 @@ fi
 
 cp /muster-install.sh /muster-answer.toml $system/
 script=$system/sbin/unconfigured.sh
-edit $script '/usr/bin/proxmox-low-level-installer dump-env' 'i /muster-install.sh cmdline'
+edit $script '/usr/bin/proxmox-low-level-installer dump-env' 'i /muster-install.sh prepare'
 edit $script '/cdrom/auto-installer-mode.toml' 's||/muster-answer.toml|'
 edit $script '/usr/bin/proxmox-fetch-answer' 's||/muster-install.sh answers|'
 edit $script '/usr/bin/proxmox-auto-installer' 's||/muster-install.sh install|'
