@@ -1,4 +1,6 @@
 like: ignition
+vars:
+  download_site: https://stable.release.flatcar-linux.net
 forms:
   - has:
       flatcar_production_pxe.vmlinuz: ["${header}"]

@@ -3,6 +3,7 @@ vars:
   product: Rocky Linux
   release: '10'
   volume: '^Rocky-(10)-(\d+)-${arch}'
+  download_site: https://download.rockylinux.org/pub/rocky/${release}
 fetch:
   listed:
     folder: isos/${arch}

@@ -2,8 +2,22 @@
 family: true
 arches:
   # The ISOs are not in the apt archive, and those for arm64 have mirrors of their own.
-  x86_64: {arch: amd64, efi: x64, efi_folder: EFI, grub: x86_64, mirror: ubuntu-releases, below: ""}
-  arm64: {arch: arm64, efi: aa64, efi_folder: efi, grub: arm64, mirror: ubuntu-cdimage, below: /release}
+  x86_64:
+    arch: amd64
+    efi: x64
+    efi_folder: EFI
+    grub: x86_64
+    mirror: ubuntu-releases
+    below: ""
+    download_site: https://releases.ubuntu.com
+  arm64:
+    arch: arm64
+    efi: aa64
+    efi_folder: efi
+    grub: arm64
+    mirror: ubuntu-cdimage
+    below: /release
+    download_site: https://cdimage.ubuntu.com/releases
 forms:
   - volume: '^Ubuntu-Server ${release}\b.* ${arch}'
     has:

@@ -18,6 +18,9 @@ const TEXT_MAX: usize = 64 << 10;
 /// The most memory of a pattern, in bytes.
 const PATTERN_MAX: usize = 256 << 10;
 
+/// The variable with the publisher's URL. It is not a field, because Muster 0.6.0 refuses rules with unknown fields.
+const DOWNLOAD_SITE: &str = "download_site";
+
 /// The rules of one system on one architecture, with all variables filled in.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -28,6 +31,9 @@ pub struct Rules {
     pub arch: Arch,
     pub forms: Vec<Form>,
     pub fetch: Option<Fetch>,
+    /// Where [`Listed`] files come from if nobody names a mirror.
+    #[serde(skip)]
+    pub download_site: Option<String>,
     /// Files on this host with the publisher's keys.
     #[serde(default)]
     pub keyrings: Vec<String>,
@@ -304,9 +310,14 @@ impl Systems {
             {
                 return Err(format!("variable `{name}` has no value; add it to `vars`"));
             }
+            let download_site = match vars.get(DOWNLOAD_SITE).or(own.get(DOWNLOAD_SITE)) {
+                Some(url) => Some(vars.iter().chain(&own).try_fold(url.clone(), fill)?),
+                None => None,
+            };
             Ok(Rules {
                 system: system.to_owned(),
                 arch,
+                download_site,
                 keys: lineage
                     .iter()
                     .flat_map(|it| it.keys.values().cloned())
@@ -378,6 +389,32 @@ fn check_length(length: usize) -> Result<(), String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_built_in_systems_with_listed_files_have_a_download_site() {
+        let systems = Systems::built_in().unwrap();
+        for rules in systems.all_rules(|refusal| panic!("{refusal}")) {
+            let is_listed = matches!(rules.fetch, Some(Fetch::Listed(_)));
+            let site = rules.download_site.as_deref();
+            let is_https = site.map(|url| url.starts_with("https://") && !url.contains('$'));
+            assert_eq!(is_https, is_listed.then_some(true), "{}", rules.system);
+        }
+    }
+
+    #[test]
+    fn a_download_site_depends_on_the_release_and_the_architecture() {
+        let systems = Systems::built_in().unwrap();
+        for (system, arch, end) in [
+            ("rocky-9", Arch::X86_64, "/rocky/9"),
+            ("rocky-10", Arch::Arm64, "/rocky/10"),
+            ("ubuntu-24.04", Arch::X86_64, "releases.ubuntu.com"),
+            ("ubuntu-24.04", Arch::Arm64, "cdimage.ubuntu.com/releases"),
+        ] {
+            let rules = systems.rules_on(system, arch).unwrap();
+            let url = rules.download_site.unwrap();
+            assert!(url.ends_with(end), "{system} on {arch}: {url}");
+        }
+    }
 
     #[test]
     fn a_variable_cannot_make_the_rules_endless() {

@@ -11,7 +11,7 @@ use super::cache::Cache;
 use super::check::{self, Fit};
 use super::listed::Folder;
 use super::mirror::{Address, Mirror};
-use super::rules::{Apt, Fetch, Listed, Rules};
+use super::rules::{Apt, Fetch, Listed, Rules, Systems};
 use super::signature::Trust;
 use super::source::Source;
 use super::store::{Destination, StoreOptions};
@@ -26,7 +26,8 @@ pub struct AddOptions {
     /// Fetch it for this architecture: x86_64 or arm64.
     #[arg(long, default_value = "x86_64")]
     arch: Arch,
-    /// Fetch it from this mirror [default: that of `muster media mirror`, else that of this host's apt].
+    /// Fetch it from this mirror [default: that of `muster media mirror`, else that of this host's apt for Debian,
+    /// else the publisher's download site].
     #[arg(long, value_name = "URL")]
     mirror: Option<String>,
     /// Reach the mirror through this proxy, or `DIRECT` [default: that of apt or the environment].
@@ -137,9 +138,10 @@ impl Adding<'_> {
             );
             name = system;
         }
-        let url = self
-            .named_mirror(name)
-            .ok_or_else(|| no_mirror(name, &listed.folder))?;
+        let url = match self.named_mirror(name) {
+            Some(url) => url,
+            None => self.download_site(name, listed)?,
+        };
         let mirror = Mirror::new(Address::parse(&url)?, self.options.proxy.as_deref())?;
         let trust = self
             .trust(
@@ -217,6 +219,24 @@ impl Adding<'_> {
             .as_ref()
             .or(self.mirrors.get(name))
             .cloned()
+    }
+
+    /// The publisher's URL, which takes the place of the mirror `name`.
+    fn download_site(&self, name: &str, listed: &Listed) -> Result<String, Error> {
+        if let Some(url) = &self.rules.download_site {
+            let shown = Address::parse(url)?;
+            eprintln!("muster: the site has no mirror for {name}; using {shown}");
+            return Ok(url.clone());
+        }
+        let system = &self.rules.system;
+        let newest = Systems::built_in()?.rules_on(system, self.rules.arch);
+        if newest.is_ok_and(|rules| rules.download_site.is_some()) {
+            return Err(Error::Usage(format!(
+                "the site's version of content pack `{system}` names no download site; run `muster content upgrade`, \
+                 or `muster media mirror {name} URL`"
+            )));
+        }
+        Err(no_mirror(name, &listed.folder))
     }
 
     /// The keys of `--keyring`, or else those of this host, the content and the site.

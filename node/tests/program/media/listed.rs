@@ -1,4 +1,6 @@
 //! `media add` with a folder of ISOs, and `media mirror`.
+//!
+//! Name a local mirror before you add a built-in OS. Otherwise the test would contact its publisher.
 
 use serde_json::json;
 
@@ -13,9 +15,45 @@ fn rocky(lab: &Lab) -> Mirror<'_> {
     lab.iso(ISO, "Rocky-9-10-x86_64-dvd", EL_BOOT);
     lab.write(&ISO.replace("9.10", "9.9"), "an older one");
     lab.shell("cd mirror/isos/x86_64; sha256sum --tag *.iso >CHECKSUM; gpg -u publisher --detach-sign CHECKSUM");
-    lab.check(ADD, 2, "muster media mirror rocky-9 URL");
     lab.done(&format!("media mirror rocky-9 {}/", mirror.url));
     mirror
+}
+
+#[test]
+#[ignore = "needs gpg"]
+fn the_download_site_is_used_unless_a_mirror_is_named() {
+    let lab = Lab::new();
+    let mirror = rocky(&lab);
+    let url = &mirror.url;
+    let rules = json!({"like": "rocky-9", "vars": {"download_site": url}});
+    lab.write("own/media.yaml", &rules.to_string());
+    lab.write("own/content.yaml", "{name: own, version: 1.0.0}");
+    lab.done("content install -f own");
+
+    lab.check("media add own", 1, "unknown key");
+    let add = "media add own --keyring publisher.asc";
+    lab.check(add, 0, &format!("using {url}"));
+    assert_eq!(lab.json("media get own")["mirror"], *url);
+
+    lab.check(&format!("{add} --mirror {url}/given"), 1, "/given/isos/");
+    lab.done(&format!("media mirror own {url}/named"));
+    lab.check(add, 1, "/named/isos/");
+}
+
+#[test]
+fn a_pack_without_a_download_site_needs_a_mirror_or_an_upgrade() {
+    let lab = Lab::new();
+    let rules = "{arches: {x86_64: {}}, forms: [], fetch: {listed: {folder: isos}}}";
+    lab.write("pack/media.yaml", rules);
+    for (name, advice) in [
+        ("own", "muster media mirror own URL"),
+        ("rocky-9", "muster content upgrade"),
+    ] {
+        let manifest = format!("{{name: {name}, version: 1.0.0}}");
+        lab.write("pack/content.yaml", &manifest);
+        lab.done("content install -f pack");
+        lab.check(&format!("media add {name}"), 2, advice);
+    }
 }
 
 #[test]
