@@ -17,6 +17,8 @@ const KNOWN: &[(&str, &str, &str, &str)] = &[
     ("AlmaLinux-10-0-x86_64-dvd", EL_BOOT, "alma-10", "10.0"),
     ("CentOS-Stream-9-BaseOS-x86_64", EL_BOOT, "centos-stream-9", "9"),
     ("CentOS-Stream-10-BaseOS-x86_64", EL_BOOT, "centos-stream-10", "10"),
+    ("OL-9-7-0-BaseOS-x86_64", EL_BOOT, "oracle-9", "9.7"),
+    ("OL-10-0-0-BaseOS-aarch64", EL_BOOT, "oracle-10-arm64", "10.0"),
     ("Fedora-S-dvd-x86_64-42", EL_BOOT, "fedora", "42"),
     ("Ubuntu-Server 22.04.5 LTS arm64", CASPER, "ubuntu-22.04-arm64", "22.04.5"),
     ("Ubuntu-Server 24.04.3 LTS amd64", CASPER, "ubuntu-24.04", "24.04.3"),
@@ -85,6 +87,21 @@ fn almalinux_for_older_processors_takes_its_own_packages() {
     );
     lab.done("apply -f m.yaml");
     lab.check("render m el/ks.cfg", 0, "/10/BaseOS/x86_64_v2/os/");
+}
+
+#[test]
+#[ignore = "needs xorriso or genisoimage"]
+fn a_mirror_of_oracle_linux_has_its_own_folders() {
+    let lab = Lab::new();
+    lab.iso("some.iso", "OL-9-7-0-BaseOS-x86_64", EL_BOOT);
+    lab.done("media import some.iso");
+    for below in ["", "/baseos/latest/x86_64"] {
+        let url = format!("http://mirror.example.org/OL9{below}");
+        lab.done(&format!("media mirror oracle-9 {url}"));
+        for folder in ["/OL9/baseos/latest/x86_64/", "/OL9/appstream/x86_64/"] {
+            lab.check("render a-1 oracle-9/ks.cfg", 0, folder);
+        }
+    }
 }
 
 #[test]

@@ -1,0 +1,4 @@
+name: oracle-10
+version: 1.0.0
+description: Installs Oracle Linux 10
+requires: [common, el]

@@ -1,0 +1,5 @@
+like: el
+vars:
+  product: Oracle Linux( Server)?
+  release: '10'
+  volume: '^OL-(10)-(\d+)-.*${arch}'
