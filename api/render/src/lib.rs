@@ -4,6 +4,7 @@
 
 pub mod addressee;
 pub mod agent;
+mod answers;
 pub mod kernel;
 pub mod machine_token;
 mod nodes;

@@ -14,6 +14,8 @@ mod artifacts;
 mod compile;
 mod context;
 mod engine;
+mod families;
+mod inspection;
 mod limits;
 mod option_token;
 mod others;
@@ -164,6 +166,8 @@ enum What {
     Named(String),
     /// No text, but the reason if this template does not render.
     Trial(String),
+    /// As `Trial`, but the text is parsed too. The result is an [`inspection::Inspection`], as JSON.
+    Inspect(String),
     Text(String),
     /// No text, but the reason if this one cannot be compiled.
     Check(String),
@@ -248,6 +252,7 @@ impl Job {
             What::Text(_)
             | What::Named(_)
             | What::Trial(_)
+            | What::Inspect(_)
             | What::Check(_)
             | What::Problems
             | What::Refusal(_) => None,
@@ -288,7 +293,14 @@ impl Job {
         match (&problem.template, &self.what) {
             (Some(name), _) => self.sources.text(name),
             (None, What::Text(text) | What::Check(text)) => Some(text),
-            (None, What::Named(_) | What::Trial(_) | What::Problems | What::Refusal(_)) => None,
+            (
+                None,
+                What::Named(_)
+                | What::Trial(_)
+                | What::Inspect(_)
+                | What::Problems
+                | What::Refusal(_),
+            ) => None,
         }
     }
 }

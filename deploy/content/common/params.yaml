@@ -424,22 +424,42 @@ schema: {type: string, minLength: 1, examples: [SYSTEM-previous]}
 kind: param
 name: install-layout-hook
 description: The name of a template that replaces the disk layout. It is written in the language of the installer.
-schema: {type: string, examples: [site-layout]}
+schema:
+  type: [string, object]
+  format: by-os-family
+  propertyNames: {enum: [debian, ubuntu, el, ignition, image, talos, proxmox-ve, default]}
+  additionalProperties: {type: string}
+  examples: [site-layout]
 ---
 kind: param
 name: packages-hook
 description: The name of a template that adds to the choice of packages. It is written in the language of the installer.
-schema: {type: string, examples: [site-packages]}
+schema:
+  type: [string, object]
+  format: by-os-family
+  propertyNames: {enum: [debian, ubuntu, el, ignition, image, talos, proxmox-ve, default]}
+  additionalProperties: {type: string}
+  examples: [site-packages]
 ---
 kind: param
 name: network-hook
 description: The name of a template that replaces the network settings. It is written in the language of the installer.
-schema: {type: string, examples: [site-network]}
+schema:
+  type: [string, object]
+  format: by-os-family
+  propertyNames: {enum: [debian, ubuntu, el, ignition, image, talos, proxmox-ve, default]}
+  additionalProperties: {type: string}
+  examples: [site-network]
 ---
 kind: param
 name: install-late
 description: The name of a template with a shell script. It runs as root in the new system, at the end of the install.
-schema: {type: string, examples: [site-script]}
+schema:
+  type: [string, object]
+  format: by-os-family
+  propertyNames: {enum: [debian, ubuntu, el, ignition, image, talos, proxmox-ve, default]}
+  additionalProperties: {type: string}
+  examples: [site-script]
 ---
 kind: param
 name: install-agent

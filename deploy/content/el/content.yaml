@@ -1,4 +1,4 @@
 name: el
-version: 1.2.0
-description: The kickstart that RHEL, Rocky Linux, AlmaLinux, CentOS Stream and Fedora share
+version: 1.3.0
+description: The kickstart that RHEL, Rocky Linux, AlmaLinux, Oracle Linux, CentOS Stream and Fedora share
 requires: [common]

@@ -1,4 +1,4 @@
 name: image
-version: 1.3.0
+version: 1.4.0
 description: Writes a disk image that cloud-init sets up
 requires: [common]

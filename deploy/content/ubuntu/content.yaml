@@ -1,4 +1,4 @@
 name: ubuntu
-version: 1.2.0
+version: 1.3.0
 description: The autoinstall file that all releases of Ubuntu Server share
 requires: [common]

@@ -2,6 +2,7 @@
 //! what there is, and what is expected. `docs/development/content-tests.md` describes their `tests/`.
 #![allow(clippy::unwrap_used, clippy::expect_used)]
 
+mod answers;
 mod disks;
 mod expected;
 mod folders;

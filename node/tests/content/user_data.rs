@@ -26,10 +26,15 @@ fn with_user_data(data: &str) -> Value {
 fn first_boot(site: &Site, system: System, release: &str, data: &str) -> Value {
     assert_eq!(site.assign(system, &with_user_data(data)), None);
     let rendered = site.render(&template_of(system).unwrap()).unwrap();
+    run_with_cloud_init(release, include_str!("first_boot.py"), &rendered)
+}
+
+/// The JSON that a Python program prints for a file. It can import the cloud-init of a Debian release.
+pub fn run_with_cloud_init(release: &str, program: &str, rendered: &str) -> Value {
     let mut input = tempfile::tempfile().unwrap();
     input.write_all(rendered.as_bytes()).unwrap();
     input.rewind().unwrap();
-    let program = include_str!("first_boot.py").replace('\'', r"'\''");
+    let program = program.replace('\'', r"'\''");
     let output = Command::new("bash")
         .args(["-c", r#". "$1"; checker "$@""#, "bash"])
         .arg(folder("common").join("tests/checkers.sh"))

@@ -17,6 +17,7 @@ use super::context::{OUTPUTS, PARAMS};
 use super::engine::{NOT_DEFINED, engine};
 use super::tags::first_field;
 use super::{SharedSet, What, limits, worker};
+use crate::answers::declared_format;
 
 /// An error in a template, and its place.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
@@ -349,6 +350,7 @@ impl Sources {
         Compiled {
             tera: Tera::default(),
             bad: bad.unwrap_or_else(blame),
+            formats: BTreeMap::new(),
             sources: self.clone(),
         }
     }
@@ -397,6 +399,8 @@ pub struct Compiled {
     /// It has no templates if a worker has compiled them.
     tera: Tera,
     bad: BTreeMap<String, Problem>,
+    /// The formats that templates declare.
+    formats: BTreeMap<String, String>,
     /// What the worker has compiled.
     sources: Sources,
 }
@@ -422,7 +426,15 @@ impl Compiled {
         });
         loop {
             match add_all(good.iter()) {
-                Ok(tera) => return Self::here(tera, bad),
+                Ok(tera) => {
+                    let formats = good.iter().filter_map(|(name, text)| {
+                        Some(((*name).to_owned(), declared_format(text)?.to_owned()))
+                    });
+                    return Self {
+                        formats: formats.collect(),
+                        ..Self::here(tera, bad)
+                    };
+                }
                 Err(problem) => {
                     let named = problem.template.clone().unwrap_or_default();
                     let culprit = match good.contains_key(named.as_str()) {
@@ -445,8 +457,14 @@ impl Compiled {
         Self {
             tera,
             bad,
+            formats: BTreeMap::new(),
             sources: Sources::default(),
         }
+    }
+
+    /// The name of the format that a template declares.
+    pub(super) fn format_of(&self, name: &str) -> Option<&str> {
+        self.formats.get(name).map(String::as_str)
     }
 
     pub(super) fn write_problems(&self, to: &mut impl Write) -> Result<(), Problem> {

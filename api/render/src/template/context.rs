@@ -15,6 +15,7 @@ use muster_types::values::replace_leaves;
 use serde_json::{Map, Value, json};
 
 use super::artifacts::Artifacts;
+use super::families;
 use crate::nodes::NodeView;
 
 impl NodeView {
@@ -224,6 +225,8 @@ impl RenderContext<'_> {
             let schema = || state.param(name)?.schema.as_ref();
             if value.is_object() && schema().is_some_and(netplan::is_wanted_by) {
                 *value = netplan::read(value);
+            } else if value.is_object() && schema().is_some_and(families::is_wanted_by) {
+                *value = families::chosen(state, bootenv, value);
             }
         }
         variables.insert(PARAMS.to_owned(), Value::Object(params));

@@ -12,11 +12,13 @@ use muster_input::read;
 use serde_json::Value;
 use tera::{Kwargs, State, TeraResult};
 
+use super::inspection::Inspector;
 use super::variables::Variables;
 use super::{OUTPUT_MAX, Problem, RANGE_MAX, SharedSet, What, artifacts};
+use crate::answers::AnswerFormat;
 
 /// How deeply calls of `render` may be nested. A hook that names itself ends here.
-const DEPTH_MAX: u8 = 4;
+const DEPTH_MAX: u8 = 5;
 
 /// The longest input of `from_yaml`, in bytes. [`read::SMALL_ROOM`] bounds what its aliases expand to.
 const YAML_MAX: usize = 1 << 20;
@@ -31,6 +33,8 @@ struct Running {
     range_left: Cell<u64>,
     /// How many calls of `render` are open.
     depth: Cell<u8>,
+    /// Set if the rendered texts are parsed.
+    inspector: RefCell<Option<Inspector>>,
 }
 
 thread_local! {
@@ -51,23 +55,60 @@ pub(super) fn render_here(
 ) -> Result<String, Problem> {
     let running = Rc::new(Running {
         templates: Arc::clone(templates),
+        inspector: RefCell::new(
+            matches!(what, What::Inspect(_)).then(|| Inspector::new(&variables.context)),
+        ),
         context: variables.context,
         artifacts: variables.artifacts,
         range_left: Cell::new(RANGE_MAX),
         depth: Cell::new(0),
     });
     RUNNING.set(Some(Rc::clone(&running)));
-    let text = running.render(what);
+    let text = match what {
+        What::Named(name) => running.render_as(name, None),
+        What::Inspect(name) => running.inspect(name),
+        _ => running.render(what),
+    };
     RUNNING.set(None);
     text
 }
 
 impl Running {
+    /// Renders a template in this format, or else in the one that it declares.
+    fn render_as(&self, name: &str, format: Option<&str>) -> Result<String, Problem> {
+        let text = self.render(&What::Named(name.to_owned()))?;
+        let format = format
+            .or(self.templates.format_of(name))
+            .map(AnswerFormat::named);
+        if let Some(inspector) = self.inspector.borrow_mut().as_mut() {
+            let faults = match &format {
+                Some(Ok(format)) => format.check(&text),
+                Some(Err(unknown)) => vec![unknown.clone()],
+                None => Vec::new(),
+            };
+            inspector.note(name, &text, faults);
+        }
+        let merged = format.and_then(|format| format.ok()?.merged(&text));
+        match merged {
+            Some(merged) if merged.len() > OUTPUT_MAX => Err(too_long()),
+            merged => Ok(merged.unwrap_or(text)),
+        }
+    }
+
+    fn inspect(&self, name: &str) -> Result<String, Problem> {
+        let text = self.render_as(name, None)?;
+        let inspection = self
+            .inspector
+            .take()
+            .map(|inspector| inspector.conclude(&text));
+        serde_json::to_string(&inspection).map_err(|error| Problem::message(error.to_string()))
+    }
+
     fn render(&self, what: &What) -> Result<String, Problem> {
         let mut output = Limited(Vec::new());
         // People wrote the text. If the engine panics on it, only this answer may fail.
         let result = catch_unwind(AssertUnwindSafe(|| match what {
-            What::Named(name) | What::Trial(name) => {
+            What::Named(name) | What::Trial(name) | What::Inspect(name) => {
                 self.templates.render(name, &self.context, &mut output)
             }
             What::Text(text) => self.templates.render_text(text, &self.context, &mut output),
@@ -83,12 +124,16 @@ impl Running {
             Ok(()) if matches!(what, What::Trial(_)) => Ok(String::new()),
             Ok(()) => String::from_utf8(output.0)
                 .map_err(|_| Problem::message("the rendered text is not UTF-8")),
-            Err(_) if output.0.len() > OUTPUT_MAX => Err(Problem::message(format!(
-                "the rendered text is longer than {OUTPUT_MAX} bytes"
-            ))),
+            Err(_) if output.0.len() > OUTPUT_MAX => Err(too_long()),
             Err(problem) => Err(problem),
         }
     }
+}
+
+fn too_long() -> Problem {
+    Problem::message(format!(
+        "the rendered text is longer than {OUTPUT_MAX} bytes"
+    ))
 }
 
 /// Accepts one byte more than allowed, and then fails.
@@ -221,6 +266,7 @@ fn netmask(text: &str, _: Kwargs, _: &State<'_>) -> TeraResult<String> {
 /// Renders a template whose name is a value. `include` takes only fixed names.
 fn render(arguments: Kwargs, _: &State<'_>) -> TeraResult<String> {
     let name = arguments.must_get::<String>("template")?;
+    let format = arguments.get::<&str>("format")?;
     let fallback = arguments.get::<String>("fallback")?;
     let running = running()?;
     let depth = running.depth.get();
@@ -229,7 +275,7 @@ fn render(arguments: Kwargs, _: &State<'_>) -> TeraResult<String> {
         return Err(tera::Error::message(problem));
     }
     running.depth.set(depth + 1);
-    let text = running.render(&What::Named(name));
+    let text = running.render_as(&name, format);
     running.depth.set(depth);
     match fallback {
         // A template that asks for the artifacts has not failed: it is rendered again with them.

@@ -15,6 +15,7 @@ use muster_storage::state::{ParamValue, resolve};
 use muster_types::writes::{InTemplate, RenderFailure};
 
 use super::context::MEDIUM;
+use super::inspection::{Inspection, NEVER_REPORTS};
 use super::{Job, NodeView, Problem, RenderContext, Sources, What};
 use crate::kernel::Loaders;
 use crate::machine_token;
@@ -39,14 +40,23 @@ pub struct Case {
     texts: Vec<Text>,
     /// What checks its kernel arguments, if they are among the texts.
     loaders: Option<Loaders>,
+    /// Whether its files are parsed. At a boot they are not, so that a forced install goes on.
+    inspects: bool,
+    /// Whether its install ends only by a report.
+    needs_report: bool,
 }
 
 impl Text {
     /// Its job for a trial, which does not need the text of a file.
-    fn into_trial(self) -> Job {
+    fn into_trial(self, inspects: bool) -> Job {
         match self.job.what {
             What::Named(name) if self.place.starts_with(FILES) => Job {
-                what: What::Trial(name),
+                // A placeholder for a secret need not be valid in the place of its value.
+                what: if inspects && !self.job.masks {
+                    What::Inspect(name)
+                } else {
+                    What::Trial(name)
+                },
                 ..self.job
             },
             what => Job { what, ..self.job },
@@ -263,6 +273,7 @@ impl<'a> Overlay<'a> {
         let seen = |node: &NodeView| node.seen_by(self.state, machine);
         let (node, nodes): (_, Vec<_>) = (seen(node), nodes.iter().map(seen).collect());
         let mut case = self.texts(machine, &node, &nodes, keyring)?;
+        case.inspects = true;
         if case.texts.iter().any(|text| text.place == KERNEL_ARGS) {
             let bootenv = self.get::<Bootenv>(&machine.bootenv);
             case.loaders = bootenv.map(|it| Loaders::of(self.state, it, machine, node.address));
@@ -348,6 +359,9 @@ impl<'a> Overlay<'a> {
             machine: machine.name.clone(),
             texts,
             loaders: None,
+            inspects: false,
+            needs_report: bootenv
+                .is_some_and(|bootenv| bootenv.installs && bootenv.final_file.is_none()),
         })
     }
 
@@ -421,6 +435,19 @@ impl Tried {
         self.failures.len() > before
     }
 
+    /// Takes what was found in the files of a machine.
+    fn inspected(&mut self, machine: &str, files: &[Inspection], needs_report: bool) {
+        for file in files {
+            self.checked(machine, &file.lines.join("\n"));
+        }
+        if needs_report
+            && files.iter().any(|file| file.is_kickstart)
+            && !files.iter().any(|file| file.may_report)
+        {
+            self.checked(machine, NEVER_REPORTS);
+        }
+    }
+
     /// The result if there was nothing to try.
     pub fn done() -> Self {
         Self {
@@ -451,7 +478,7 @@ pub fn run_with(cases: Vec<Case>, mut others: Vec<Job>) -> (Tried, Vec<Result<St
             .map(|text| {
                 (
                     (text.place.clone(), text.job.has_secrets()),
-                    text.into_trial(),
+                    text.into_trial(case.inspects),
                 )
             })
             .unzip();
@@ -462,7 +489,7 @@ pub fn run_with(cases: Vec<Case>, mut others: Vec<Job>) -> (Tried, Vec<Result<St
         let own = texts.split_off(count);
         rendered.extend(texts);
         tried.machines += 1;
-        let mut is_refused = false;
+        let (mut is_refused, mut inspections) = (false, Vec::new());
         for (text, (place, has_secrets)) in own.into_iter().zip(about) {
             let loaders = case.loaders.as_ref().filter(|_| place == KERNEL_ARGS);
             let text = text.and_then(|text| match loaders.and_then(|it| it.problem(&text)) {
@@ -482,10 +509,14 @@ pub fn run_with(cases: Vec<Case>, mut others: Vec<Job>) -> (Tried, Vec<Result<St
                     problem,
                     has_secrets,
                 }),
+                Ok(found) if place.starts_with(FILES) => {
+                    inspections.extend(serde_json::from_str::<Inspection>(&found))
+                }
                 Ok(_) => {}
             }
             tried.texts += 1;
         }
+        tried.inspected(&case.machine, &inspections, case.needs_report);
     }
     rendered.extend(super::run_all(others));
     (tried, rendered)

@@ -267,9 +267,11 @@ impl Worker {
         for (_, what) in wanted {
             let patience = match what {
                 What::Check(_) | What::Problems => COMPILE,
-                What::Named(_) | What::Trial(_) | What::Text(_) | What::Refusal(_) => {
-                    end.saturating_duration_since(Instant::now()).min(RENDER)
-                }
+                What::Named(_)
+                | What::Trial(_)
+                | What::Inspect(_)
+                | What::Text(_)
+                | What::Refusal(_) => end.saturating_duration_since(Instant::now()).min(RENDER),
             };
             let answer = match self.answer_within(patience) {
                 Err(Failure::Late) if patience < RENDER => return Err(Failure::Unreached),

@@ -14,7 +14,7 @@ clearpart --all --initlabel --disklabel=gpt --drives=$1${2:+,$2}
 END
 printf '%s\n' "bootloader --boot-drive=$1"{% if arguments and '"' not in arguments %}{{ (' --append="' ~ arguments ~ '"') | shell }}{% endif %} >>disks.ks
 {% if params["install-layout-hook"] -%}
-{% set text = render(template=params["install-layout-hook"]) %}{% include "common/print" %} >layout
+{% set text = render(template=params["install-layout-hook"], format="kickstart") %}{% include "common/print" %} >layout
 {% else %}{% include "el/layout.sh" %}{% endif -%}
 sed "s/MUSTER_DISK1/$1/g; s/MUSTER_DISK2/${2:-}/g; s/MUSTER_GROUP/$group/g" layout | while read -r line; do
     case $line in *MUSTER_ENCRYPT*) line=${line%%MUSTER_ENCRYPT*}$encrypt${line#*MUSTER_ENCRYPT} ;; esac

@@ -16,8 +16,9 @@
 {%- if mirror %}
 cat >>sources.ks <<'END'
 {%- for folder in folders %}
+{%- set path = folder_paths[folder] | replace(from="ARCH", to=arch) if folder_paths else folder ~ "/" ~ arch ~ "/os/" %}
 {% if loop.first %}url --url={% else %}repo --name={{ folder }} --baseurl={% endif -%}
-{{ (mirror | trim_end(pat="/") ~ "/" ~ folder ~ "/" ~ arch ~ "/os/") | shell }}
+{{ (mirror | trim_end(pat="/") ~ "/" ~ path) | shell }}
 {%- if params["http-proxy"] %} --proxy={{ params["http-proxy"] | shell }}{% endif %}
 {%- endfor %}
 END

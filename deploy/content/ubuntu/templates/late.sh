@@ -6,7 +6,7 @@ cd /target/etc
 rm -f netplan/*.yaml cloud/cloud.cfg.d/90-installer-network.cfg
 echo 'network: {config: disabled}' >cloud/cloud.cfg.d/99-muster-network.cfg
 {%- if params["network-hook"] %}
-{% set text = render(template=params["network-hook"]) %}{% include "common/print" %} >netplan/50-muster.yaml
+{% set text = render(template=params["network-hook"], format="yaml") %}{% include "common/print" %} >netplan/50-muster.yaml
 {%- elif not params.network %}
 echo 'network: {version: 2, ethernets: {boot: {match: {macaddress: "{{ ipv6.mac | default(value=machine.mac) }}"}, dhcp6: true}{{ "}}" }}' >netplan/50-muster.yaml
 {%- else %}

@@ -102,9 +102,13 @@ impl<'a> Overlay<'a> {
             .entry(ObjectKind::Bootenv)
             .or_default()
             .extend(bootenvs);
-        // A hook is a param whose value names a template.
+        // A hook is a param whose value names a template, or one for each OS family.
         let has_hook = |params: &BTreeMap<String, Value>| {
-            let mut values = params.values().filter_map(Value::as_str);
+            let by_family = params
+                .values()
+                .filter_map(Value::as_object)
+                .flat_map(|map| map.values());
+            let mut values = params.values().chain(by_family).filter_map(Value::as_str);
             values.any(|name| templates.contains(name))
         };
         // A site may have thousands of profiles, and most writes change no template.

@@ -1,0 +1,89 @@
+//! Checks the sections of a kickstart file, and whether each line can stand in its section. It knows no options of commands.
+
+use super::AnswerFault;
+
+pub const END: &str = "%end";
+const PACKAGES: &str = "%packages";
+
+/// The sections that pykickstart notices even within another one.
+const SECTIONS: [&str; 6] = [
+    PACKAGES,
+    "%pre",
+    "%pre-install",
+    "%post",
+    "%onerror",
+    "%traceback",
+];
+
+const INCLUDES: [&str; 2] = ["%include", "%ksappend"];
+
+struct Section<'a> {
+    line: usize,
+    header: &'a str,
+    /// Whether it includes a file, which may end it.
+    has_include: bool,
+}
+
+impl Section<'_> {
+    fn unended(&self) -> AnswerFault {
+        AnswerFault {
+            is_fatal: !self.has_include,
+            ..AnswerFault::doubt(self.line, "this section has no `%end`")
+        }
+    }
+}
+
+pub fn check(text: &str) -> Vec<AnswerFault> {
+    let (mut faults, mut section) = (Vec::new(), None::<Section<'_>>);
+    for (line, number) in text.lines().map(str::trim).zip(1..) {
+        let Some(word) = line
+            .split_whitespace()
+            .next()
+            .filter(|word| !word.starts_with('#'))
+        else {
+            continue;
+        };
+        if word == END {
+            section = None;
+        } else if INCLUDES.contains(&word) {
+            section
+                .iter_mut()
+                .for_each(|section| section.has_include = true);
+        } else if SECTIONS.contains(&word) || (section.is_none() && word.starts_with('%')) {
+            let before = section.replace(Section {
+                line: number,
+                header: line,
+                has_include: false,
+            });
+            faults.extend(before.map(|before| AnswerFault {
+                line: number,
+                problem: "a section begins here, but the one before has no `%end`".to_owned(),
+                ..before.unended()
+            }));
+        } else if let Some(section) = &section {
+            faults.extend(check_package(section, number, line));
+        } else if word.contains([':', '{', '[', '=', '@']) || ["-", "d-i"].contains(&word) {
+            faults.push(AnswerFault::fatal(
+                number,
+                "this is not a kickstart command",
+            ));
+        }
+    }
+    faults.extend(section.map(|section| section.unended()));
+    faults
+}
+
+/// The whole line counts as the name of a package, and the installer stops if it finds none.
+fn check_package(section: &Section<'_>, number: usize, line: &str) -> Option<AnswerFault> {
+    let name = line.split('#').next()?.trim();
+    let is_name = name.starts_with('@') || !(name.contains(' ') || name.ends_with(':'));
+    if is_name || !section.header.starts_with(PACKAGES) {
+        return None;
+    }
+    let is_command = name.contains(" --") && !name.starts_with('-');
+    let problem = "this line is in `%packages`, but is not one package; put commands between the lines `%end` and `%packages`";
+    Some(AnswerFault {
+        is_fatal: is_command && !section.header.contains("--ignoremissing"),
+        ..AnswerFault::doubt(number, problem)
+    })
+}

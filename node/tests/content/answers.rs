@@ -1,0 +1,179 @@
+//! Hooks that would break an install are refused, and real cloud-init reads what the others add.
+
+use serde_json::{Value, json};
+
+use crate::folders::{VALUES, merged, systems};
+use crate::site::{MACHINE, Site, machine};
+use crate::user_data::run_with_cloud_init;
+
+/// Requests an install with the template `hook`. Returns why that is refused without force.
+fn install(site: &Site, os: &str, params: Value, hook: &str) -> Option<String> {
+    site.replace(machine(&VALUES.base));
+    site.operator()
+        .apply(&json!({"kind": "template", "name": "hook", "contents": hook}).to_string());
+    let system = systems().find(|system| system.name == os).unwrap();
+    site.assign(system, &machine(&merged(&VALUES.base, &params)))
+}
+
+fn read_by_cloud_init(site: &Site, template: &str) -> Value {
+    let program = "import json, sys; from cloudinit import util; print(json.dumps(util.load_yaml(sys.stdin.read())))";
+    run_with_cloud_init("trixie", program, &site.render(template).unwrap())
+}
+
+#[test]
+#[ignore = "needs the lab"]
+fn a_hook_that_cannot_work_is_refused_with_its_param_and_line() {
+    let site = Site::start();
+    let kickstart = "part / --ondisk=MUSTER_DISK1 --label=hush";
+    for (os, param, hook, expected) in [
+        (
+            "image",
+            "packages-hook",
+            "\npackage_upgrade: true\nmounts: [[hush, /data",
+            ", line 3 ",
+        ),
+        ("image", "install-layout-hook", kickstart, ", line 1 "),
+        (
+            "ubuntu-24.04",
+            "install-layout-hook",
+            kickstart,
+            ", line 1 ",
+        ),
+        ("proxmox-ve", "install-layout-hook", kickstart, ", line 1 "),
+        (
+            "ubuntu-24.04",
+            "packages-hook",
+            "apt:\n    geoip: true\n  hush: 1",
+            ", line 3 ",
+        ),
+        (
+            "ubuntu-24.04",
+            "network-hook",
+            "network:\n  bonds: {hush",
+            ", line 2 ",
+        ),
+        ("flatcar", "network-hook", "{\"hush\": 1,}", ", line 1 "),
+        (
+            "rhel-9",
+            "packages-hook",
+            "vim\nrepo --name=hush",
+            ", line 2 ",
+        ),
+        (
+            "rocky-9",
+            "install-layout-hook",
+            "mounts: [hush]",
+            ", line 1 ",
+        ),
+        (
+            "rocky-9",
+            "install-layout-hook",
+            "part / --ondisk=MUSTER_DISK2",
+            " uses MUSTER_DISK2",
+        ),
+        (
+            "rocky-9",
+            "install-layout-hook",
+            "part / --ondisk=sdb",
+            " names the disk",
+        ),
+    ] {
+        let refusal = install(
+            &site,
+            os,
+            json!({param: "hook", "install-disk": "/dev/sda"}),
+            hook,
+        )
+        .expect(hook);
+        assert!(
+            refusal.contains(&format!("param `{param}`{expected}")),
+            "{os}: {refusal}"
+        );
+        assert!(!refusal.contains("hush"), "{refusal}");
+    }
+}
+
+#[test]
+#[ignore = "needs the lab"]
+fn cloud_init_reads_both_what_a_hook_adds_and_what_muster_sets() {
+    let site = Site::start();
+    let params = json!({"packages-hook": "hook", "mirror": {"ubuntu-24.04": "http://mirror.example.org/linux"}});
+    let hook = "apt: {sources: {own: {source: x} } }\npackages: [git]\nearly-commands: [early]\nlate-commands: [late]\nuser-data: {runcmd: [first]}";
+    assert_eq!(install(&site, "ubuntu-24.04", params.clone(), hook), None);
+    let answers = &read_by_cloud_init(&site, "ubuntu/user-data")["autoinstall"];
+    assert_eq!(answers["apt"]["sources"]["own"]["source"], "x");
+    assert_eq!(
+        answers["apt"]["primary"][0]["uri"],
+        "http://mirror.example.org/linux"
+    );
+    assert_eq!(answers["packages"], json!(["git"]));
+    for (stage, own) in [("early", 1), ("late", 0)] {
+        let commands = &answers[format!("{stage}-commands")];
+        assert!(
+            commands[own] == stage && commands[1 - own].to_string().contains("muster_report"),
+            "{commands}"
+        );
+    }
+    assert_eq!(answers["user-data"]["runcmd"], json!(["first"]));
+    assert!(answers["user-data"]["users"][0]["ssh_authorized_keys"].is_array());
+
+    let hook = "packages: [git]\nwrite_files: [{path: /a, permissions: 0644}]";
+    assert_eq!(install(&site, "image", params, hook), None);
+    let config = read_by_cloud_init(&site, "image/user-data");
+    assert!(
+        config["users"][0]["ssh_authorized_keys"].is_array(),
+        "{config}"
+    );
+    assert_eq!(config["write_files"][0]["permissions"], 0o644);
+}
+
+#[test]
+#[ignore = "needs the lab"]
+fn a_hook_for_one_family_does_not_reach_the_others() {
+    let site = Site::start();
+    for (os, template, has_hook) in [
+        ("rocky-9", "el/ks.cfg", true),
+        ("ubuntu-24.04", "ubuntu/user-data", false),
+    ] {
+        assert_eq!(
+            install(
+                &site,
+                os,
+                json!({"packages-hook": {"el": "hook"}}),
+                "@standard"
+            ),
+            None
+        );
+        assert_eq!(
+            site.render(template).unwrap().contains("@standard"),
+            has_hook,
+            "{os}"
+        );
+    }
+}
+
+#[test]
+#[ignore = "needs the lab"]
+fn an_own_kickstart_that_never_reports_gets_a_warning() {
+    let site = Site::start();
+    site.replace(machine(&VALUES.base));
+    for (command, warns) in [
+        ("true", true),
+        ("curl -d '' {{ machine.url }}/report?status=done", false),
+    ] {
+        let objects = json!([
+            {"kind": "template", "name": "own", "contents": format!("%post\n{command}\n%end")},
+            {"kind": "bootenv", "name": "own", "system": "rocky-9", "installs": true, "files": [{"path": "ks.cfg", "template": "own"}]},
+        ]);
+        site.operator().apply(&objects.to_string());
+        let output = site.operator().done(&[
+            "machines",
+            "install",
+            MACHINE,
+            "--bootenv",
+            "own",
+            "--dry-run",
+        ]);
+        assert_eq!(output.contains("never reports"), warns, "{output}");
+    }
+}
