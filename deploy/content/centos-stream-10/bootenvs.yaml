@@ -8,3 +8,4 @@ kernel_args: '{% include "el/kernel-args" %}'
 files:
   - {path: ks.cfg, template: el/ks.cfg}
   - {path: encryption, template: el/encryption, https_only: true}
+  - {path: proxy-credentials, template: common/proxy-credentials, https_only: true}

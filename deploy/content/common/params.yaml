@@ -144,12 +144,85 @@ schema:
 ---
 kind: param
 name: http-proxy
-description: The proxy through which the machine reaches its mirror. It cannot have a password.
+description: The proxy through which the machine reaches its mirror. Its password goes into proxy-credentials.
 schema:
   description: the HTTP or HTTPS URL of a host and its port, without a password
   type: string
   pattern: '^https?://[A-Za-z0-9_.:\[\]-]+/?$'
   examples: ["http://proxy.example.org:3128"]
+---
+kind: param
+name: proxy-credentials
+description: The user and the password for http-proxy, in ASCII and without spaces. An empty text means none.
+secure: true
+schema:
+  type: [object, string]
+  maxLength: 0
+  required: [user, password]
+  additionalProperties: false
+  properties:
+    user: {type: string, pattern: '^[!-9;-~]+$'}
+    # apt cannot quote a space.
+    password: {type: string, pattern: '^[!-~]+$'}
+  examples: [{user: proxy-account, password: nine-grey-otters}]
+---
+kind: param
+name: ca-certificates
+description: The certificates of the site's CAs in PEM, as a list or as one text. The installer and the new system trust them.
+schema:
+  description: one or more certificates in PEM, with no other text
+  type: [array, string]
+  pattern: &pem '^\s*(-----BEGIN CERTIFICATE-----\r?\n([A-Za-z0-9+/=]+\r?\n)+-----END CERTIFICATE-----\s*)*$'
+  items: {description: "a certificate in PEM, with no other text", type: string, pattern: *pem}
+  examples:
+    - - |
+        -----BEGIN CERTIFICATE-----
+        MIIBOjCB7aADAgECAhRAQRS9nM9pCdMlGXa+nQ3LnQqtizAFBgMrZXAwEjEQMA4G
+        A1UEAwwHRXhhbXBsZTAgFw0yNzAxMDIyMDU2MzlaGA8yMTI2MTIwOTIwNTYzOVow
+        EjEQMA4GA1UEAwwHRXhhbXBsZTAqMAUGAytlcAMhANUQnLfvJAWUQmKQO/kmc6b8
+        QQCSyI9Nno1Co5cvc4jjo1MwUTAdBgNVHQ4EFgQUoNe9sC8VLRG1gjOb1kVaQwVC
+        RqowHwYDVR0jBBgwFoAUoNe9sC8VLRG1gjOb1kVaQwVCRqowDwYDVR0TAQH/BAUw
+        AwEB/zAFBgMrZXADQQBvly+GHN7ke2KGX2HLpsip6pKCBHFs8k75D9DjsN8MlQrF
+        THyYV0yWy/mzJNF9IQhrrBxl1nF20W0crxvniDsI
+        -----END CERTIFICATE-----
+---
+kind: param
+name: repositories
+description: >-
+  More package repositories, each with its signing key. One with a suite is for apt, and one without is for dnf. With
+  `systems`, it is only for those, such as debian-13 or ubuntu.
+schema:
+  type: array
+  items:
+    type: object
+    required: [name, url, key]
+    additionalProperties: false
+    properties:
+      name: &word
+        description: a name with letters, digits, dots, underscores and hyphens
+        type: string
+        pattern: '^[A-Za-z0-9][A-Za-z0-9_.-]{0,63}$'
+      url:
+        description: an HTTP or HTTPS URL without a password and a query
+        type: string
+        pattern: '^https?://[A-Za-z0-9_.:\[\]-]+(/[A-Za-z0-9_.~:/%+=$-]*)?$'
+      key:
+        description: a public OpenPGP key, as `gpg --export --armor` prints it
+        type: string
+        pattern: '^\s*-----BEGIN PGP PUBLIC KEY BLOCK-----\r?\n([^\r\n]*\r?\n)+-----END PGP PUBLIC KEY BLOCK-----\s*$'
+      suite: &part
+        description: one word such as stable or main, or a folder such as ./
+        type: string
+        pattern: '^[A-Za-z0-9_.~/+-]+$'
+      components: {type: array, items: *part}
+      systems: {type: array, minItems: 1, items: *word}
+  examples:
+    - - name: tools
+        url: https://tools.example.org/deb
+        suite: stable
+        components: [main]
+        key: &key "-----BEGIN PGP PUBLIC KEY BLOCK-----\n\nEXAMPLE\n-----END PGP PUBLIC KEY BLOCK-----\n"
+      - {name: tools, url: "https://tools.example.org/rpm/$releasever", key: *key}
 ---
 kind: param
 name: packages
@@ -394,7 +467,9 @@ schema: {enum: [network, disk], examples: [disk]}
 ---
 kind: param
 name: registration
-description: The organization and the activation key with which the system registers with its vendor. An empty text means none.
+description: >-
+  The organization and the activation key with which the system registers with its vendor, or with the Satellite in `server`.
+  An empty text means none.
 secure: true
 schema:
   type: [object, string]
@@ -404,7 +479,10 @@ schema:
   properties:
     organization: {type: [string, integer], pattern: '^[ -~]+$'}
     key: {type: string, pattern: '^[ -~]+$'}
-  examples: [{organization: example-company, key: example-activation-key}]
+    server: {type: string, pattern: '^(https?://)?[A-Za-z0-9][A-Za-z0-9.-]*(:[0-9]+)?$'}
+  examples:
+    - {organization: example-company, key: example-activation-key}
+    - {organization: example-company, key: example-activation-key, server: satellite.example.org}
 ---
 kind: param
 name: architecture
@@ -450,6 +528,26 @@ schema:
   propertyNames: {enum: [debian, ubuntu, el, ignition, image, talos, proxmox-ve, default]}
   additionalProperties: {type: string}
   examples: [site-network]
+---
+kind: param
+name: answers-hook
+description: The name of a template with any further answers. It is written in the language of the installer.
+schema:
+  type: [string, object]
+  format: by-os-family
+  propertyNames: {enum: [debian, ubuntu, el, ignition, image, talos, proxmox-ve, default]}
+  additionalProperties: {type: string}
+  examples: [site-answers]
+---
+kind: param
+name: install-early
+description: The name of a template with a shell script. It runs as root in the installer, before the disks are chosen.
+schema:
+  type: [string, object]
+  format: by-os-family
+  propertyNames: {enum: [debian, ubuntu, el, ignition, image, talos, proxmox-ve, default]}
+  additionalProperties: {type: string}
+  examples: [site-script]
 ---
 kind: param
 name: install-late

@@ -11,3 +11,4 @@ files:
   - {path: interfaces, template: debian/interfaces}
   - {path: late.sh, template: debian/late.sh}
   - {path: passphrase, template: common/passphrase, https_only: true}
+  - {path: proxy-credentials, template: common/proxy-credentials, https_only: true}

@@ -1,4 +1,4 @@
 name: debian
-version: 1.1.2
+version: 1.2.0
 description: The preseed file and the scripts that all releases of Debian share
 requires: [common]

@@ -54,5 +54,6 @@ schema: {type: string, examples: [check-health]}
 ---
 kind: param
 name: no-proxy
-description: The hosts, domains and networks that scripts reach without the proxy of http-proxy. A list, or a text with commas.
+description: >-
+  The hosts, domains and networks that installers and scripts reach without the proxy of http-proxy. A list, or a text with commas.
 schema: {type: [array, string], items: {type: string}, examples: [[.example.org, 10.0.0.0/8]]}

@@ -9,3 +9,4 @@ files:
   - {path: ks.cfg, template: rhel-10/ks.cfg}
   - {path: encryption, template: el/encryption, https_only: true}
   - {path: registration, template: el/registration, https_only: true}
+  - {path: proxy-credentials, template: common/proxy-credentials, https_only: true}

@@ -8,3 +8,4 @@ kernel_args: '{% set datasource = "nocloud-net" %}{% include "ubuntu/kernel-args
 files:
   - {path: user-data, template: ubuntu/user-data}
   - {path: passphrase, template: common/passphrase, https_only: true}
+  - {path: proxy-credentials, template: common/proxy-credentials, https_only: true}

@@ -52,6 +52,11 @@ fn a_hook_that_cannot_work_is_refused_with_its_param_and_line() {
             "network:\n  bonds: {hush",
             ", line 2 ",
         ),
+        ("image", "answers-hook", kickstart, ", line 1 "),
+        ("ubuntu-24.04", "answers-hook", kickstart, ", line 1 "),
+        ("proxmox-ve", "answers-hook", kickstart, ", line 1 "),
+        ("rocky-9", "answers-hook", "mounts: [hush]", ", line 1 "),
+        ("flatcar", "answers-hook", "{\"hush\": 1,}", ", line 1 "),
         ("flatcar", "network-hook", "{\"hush\": 1,}", ", line 1 "),
         (
             "rhel-9",
@@ -106,6 +111,8 @@ fn cloud_init_reads_both_what_a_hook_adds_and_what_muster_sets() {
         answers["apt"]["primary"][0]["uri"],
         "http://mirror.example.org/linux"
     );
+    assert_eq!(answers["apt"]["geoip"], false);
+    assert_eq!(answers["apt"]["fallback"], "abort");
     assert_eq!(answers["packages"], json!(["git"]));
     for (stage, own) in [("early", 1), ("late", 0)] {
         let commands = &answers[format!("{stage}-commands")];
@@ -125,6 +132,35 @@ fn cloud_init_reads_both_what_a_hook_adds_and_what_muster_sets() {
         "{config}"
     );
     assert_eq!(config["write_files"][0]["permissions"], 0o644);
+}
+
+#[test]
+#[ignore = "needs the lab"]
+fn further_answers_of_an_image_keep_the_ssh_keys() {
+    let site = Site::start();
+    let params = json!({"answers-hook": "hook", "packages": ["tmux"]});
+    let hook = "users: [{name: guest}]\npackages: [git]";
+    assert_eq!(install(&site, "image", params, hook), None);
+    let config = read_by_cloud_init(&site, "image/user-data");
+    assert!(config["users"][0]["ssh_authorized_keys"].is_array());
+    assert_eq!(config["users"][1]["name"], "guest");
+    assert_eq!(config["packages"], json!(["tmux", "git"]));
+}
+
+#[test]
+#[ignore = "needs the lab"]
+fn a_hook_of_an_image_can_use_all_levels_of_render() {
+    let site = Site::start();
+    let calling = |level: u8| format!("{{{{ render(template='level{level}') }}}}");
+    let texts = [calling(3), calling(4), calling(5), "# deepest".to_owned()];
+    for (contents, level) in texts.iter().zip(2..) {
+        let name = format!("level{level}");
+        let template = json!({"kind": "template", "name": name, "contents": contents});
+        site.operator().apply(&template.to_string());
+    }
+    let params = json!({"packages-hook": "hook"});
+    assert_eq!(install(&site, "image", params, &calling(2)), None);
+    assert!(site.render("image/user-data").unwrap().contains("deepest"));
 }
 
 #[test]

@@ -72,7 +72,7 @@ fn secrets(rendering: &Rendering) -> Vec<&str> {
 
 #[test]
 #[ignore = "needs the lab"]
-fn only_hashes_travel_by_http() {
+fn only_hashes_travel_by_http_unannounced() {
     for it in ALL.iter() {
         let bootenv = it.system.bootenv;
         // An OS without a shell can only fetch its config by HTTP, with the token of the attempt.
@@ -80,6 +80,7 @@ fn only_hashes_travel_by_http() {
             let mut files = bootenv.files.iter();
             files.any(|file| file.https_only && file.path == path)
                 || bootenv.final_file.as_deref() == Some(path)
+                || (path == "user-data" && it.checks().contains("reaches this OS over plain HTTP"))
         };
         for (path, text) in it.texts.iter().filter(|(path, _)| !is_safe(path)) {
             let has_secret = secrets(it).iter().any(|secret| text.contains(secret));
@@ -242,4 +243,28 @@ fn an_install_with_the_agent_needs_the_agent_and_carries_the_token() {
         let is_wanted = it.params["install-agent"] == true && !is_refused;
         (has_agent != is_wanted).then(|| it.finding("the agent does not follow `install-agent`"))
     }));
+}
+
+#[test]
+#[ignore = "needs the lab"]
+fn no_proxy_exempts_hosts_domains_and_networks() {
+    let site = Site::start();
+    for (entries, host, is_exempt) in [
+        (json!(["example.org"]), "example.org", true),
+        (json!("other, *.Example.org"), "a.example.org", true),
+        (json!(["example.org"]), "badexample.org", false),
+        (json!(["example.org:81"]), "example.org", false),
+        (json!(["10.0.0.0/9"]), "10.127.0.1", true),
+        (json!(["10.0.0.0/9"]), "10.128.0.1", false),
+        (json!(["10.0.0.0/99", "fc00::/7", "$("]), "10.0.0.1", false),
+        (json!(["2001:db8::1"]), "[2001:db8::1]", true),
+        (json!("*"), "any", true),
+    ] {
+        let params = json!({"http-proxy": "http://proxy.example.org", "no-proxy": entries});
+        site.replace(machine(&params));
+        let exempt = site.evaluate(&format!(
+            "{{% set url = 'http://{host}:8080/a' %}}{{% include 'common/exempt-host' %}}"
+        ));
+        assert_eq!(!exempt.is_empty(), is_exempt, "{entries} {host}");
+    }
 }

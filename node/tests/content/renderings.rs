@@ -20,7 +20,8 @@ pub static ALL: LazyLock<Vec<Rendering>> = LazyLock::new(|| {
 });
 
 /// The scripts that have tests of their own. Expected renderings have only their names.
-const SHARED: [&str; 4] = [
+const SHARED: [&str; 5] = [
+    "common/confirm-install.sh",
     "common/report.sh",
     "common/secret.sh",
     "common/disks.sh",

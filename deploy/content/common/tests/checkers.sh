@@ -112,3 +112,37 @@ check_causes() {
 }
 
 check_unreported() { if grep -F "$1" "$root/reports" >&2; then false; fi; }
+
+# check_stops FAULT SCRIPT: with the file FAULT in /files, the script fails, says why, and writes to no disk.
+check_stops() {
+    touch "$root/files/$1"
+    if inside "$2" >said 2>&1; then false; fi
+    case $1 in
+        cancelled) grep -q 'install was cancelled' said ;;
+        early-fails) grep -q 'install-early ended with status 1' "$root/reports" ;;
+    esac
+    if grep -sv ^udevadm "$root/commands" >&2; then false; fi
+}
+
+# The credentials of the cases own-sources, as a URL has them.
+proxy_user=LAB%5Cana proxy_password=it%27s%40%24%28odd%7C%26%25
+
+# check_certificate FILE: it is that of the cases own-sources.
+check_certificate() { [[ $(openssl x509 -noout -subject -in "$1") = *Example ]]; }
+
+# check_apt_sources FOLDER: real apt finds only the flat repository in the system in this folder.
+check_apt_sources() {
+    apt-get -o "Dir=$PWD/$1" indextargets --no-release-info --format '$(REPO_URI)' | sort -u >said
+    [ "$(<said)" = https://tools.example.net/deb/./ ]
+    has_lines "$1/etc/apt/keyrings/muster-flat.asc" "Comment: it's \$(odd" %end
+    check_certificate "$1/usr/local/share/ca-certificates/muster-1.crt"
+}
+
+# check_apt_proxy FOLDER CONFIG: apt has the proxy's password, and the exemption in this file of apt.conf.d.
+check_apt_proxy() {
+    local login=$1/etc/apt/auth.conf.d/muster-proxy.conf
+    has_lines "$login" "machine http://proxy.example.org:3128 login LAB\\ana password it's@\$(odd|&%"
+    [ "$(stat -c %a "$login")" = 600 ]
+    apt-config -c "$1/etc/apt/apt.conf.d/$2" dump >said
+    has_lines said 'Acquire::https::Proxy::tools.example.net "DIRECT";'
+}

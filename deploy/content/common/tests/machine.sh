@@ -11,12 +11,19 @@ machine() {
     chroot "$root" /bin/busybox --install -s /bin
     : >"$root/dev/null"
     printf '#!/bin/sh\nprintf "%%s\\n" "$@" >/grubby\n' >"$root/bin/grubby"
-    chmod +x "$root/bin/grubby"
+    mkdir -p "$root/etc/ssl/certs"
+    printf '#!/bin/sh\n: >/etc/ssl/certs/ca-certificates.crt\n' | tee "$root/bin/update-ca-trust" >"$root/bin/update-ca-certificates"
+    chmod +x "$root"/bin/{grubby,update-ca-*}
     cat >"$root/mocks" <<'END'
 curl() {
     for url; do :; done
-    case $url in https:*) cat "/files/${url##*/}" ;; *) printf '%s\n' "$*" >>/reports ;; esac
+    case $url in
+        https:*) cat "/files/${url##*/}" ;;
+        */meta-data) meta_data ;;
+        *) printf '%s\n' "$*" >>/reports ;;
+    esac
 }
+meta_data() { [ ! -e /files/cancelled ] || { echo 'curl: (22) The requested URL returned error: 403' >&2; return 22; }; }
 efibootmgr() { if [ $# = 0 ]; then printf 'BootCurrent: 0002\nBootOrder: 0007,0002,0001\n'; else echo "$2" >/order; fi; }
 chroot() {
     system=$1

@@ -9,6 +9,7 @@ templates:
   site-layout: "# my layout\n"
   site-packages: "# my packages\n"
   site-network: "# my network\n"
+  site-answers: "# my answers\n"
   site-script: "# my script\n"
   odd-script: ": <<'TEXT'\n%end\nEND\nEOF\n\" ` $( \\\nTEXT\n"
 
@@ -17,6 +18,7 @@ beside:
   admin-password-hash: [{admin-user: ops}]
   ssh_authorized_keys: [{admin-user: ops}]
   http-proxy: [{mirror: {SYSTEM: "http://packages.example.org/linux/"}}]
+  proxy-credentials: [{http-proxy: "http://proxy.example.org:3128"}]
   install-interface:
     - network:
         ethernets:
@@ -33,7 +35,8 @@ beside:
           tagged: {id: 20, link: uplink, addresses: [192.0.2.10/24]}
   # An empty text switches off what a profile has set.
   timezone:
-    - {install-passphrase: "", registration: "", install-layout-hook: "", packages-hook: "", network-hook: "", install-late: ""}
+    - {install-passphrase: "", registration: "", install-layout-hook: "", packages-hook: "", network-hook: "", install-late: "",
+       answers-hook: "", install-early: "", proxy-credentials: "", ca-certificates: "", repositories: []}
   install-passphrase:
     - {install-layout: lvm}
     - {install-layout: raid1, install-disk: [{serial: S4EVNX0N}, /dev/sda]}
@@ -43,6 +46,7 @@ odd:
   ssh_authorized_keys: ["ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIGvtZgmKrbmPVWEL9xlz1s+HusWY/hX9ShygBXZvKnWG it's \" ` $( \\ #: {{ 1337 * 1337 }} &|; %end"]
   install-passphrase: "it's secret \" ` $( \\ # &|; MUSTER_DISK1 %s"
   registration: {organization: "it's our \" `", key: "its key $( \\ #"}
+  install-early: odd-script
   install-late: odd-script
   keyboard: "no"
 
@@ -81,3 +85,10 @@ wrong:
   packages-hook: [[7]]
   network-hook: [[7]]
   install-late: [[a list]]
+  install-early: [[a list]]
+  answers-hook: [[7]]
+  proxy-credentials: ["ana:secret", {user: ana}, {user: ana, password: "two\nlines"}]
+  ca-certificates: [ca.pem, [ca.pem]]
+  repositories:
+    - [{name: tools, url: "https://tools.example.org"}]
+    - [{name: tools, url: "https://tools.example.org", key: "https://tools.example.org/key"}]

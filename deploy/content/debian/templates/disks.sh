@@ -1,6 +1,9 @@
 {% set raid = params["install-layout"] | default(value="") == "raid1" and not params["install-layout-hook"] -%}
 {% include "common/disks.sh" %}
-{% if params["install-passphrase"] %}{% include "common/secret.sh" %}
+{% include "common/confirm-install.sh" %}
+{% if params["install-early"] %}{% include "common/early.sh" %}
+{% endif -%}
+{% if params["install-passphrase"] or params["proxy-credentials"] %}{% include "common/secret.sh" %}
 {% endif -%}
 # answer QUESTION VALUE: as a line of the preseed file, but it is not logged.
 answer() {
@@ -56,12 +59,19 @@ copy_loader() {
 # The partitioner runs this whenever it starts, also after it has made a RAID.
 stage_disks() {
     [ ! -e $files/disks ] || return 0
+    {%- if params.repositories %}
+    check_repositories || exit 1
+    {%- endif %}
+    {%- if params["install-early"] %}
+    muster_early || stop "The script of param install-early has not succeeded. The installer has erased nothing."
+    {%- endif %}
     disks=$(muster_disks 2>$files/why) || stop "$(cat $files/why)"
     {%- if params["install-passphrase"] %}
     passphrase=$(muster_secret passphrase) || stop "No node gave the passphrase by HTTPS. Nothing was erased."
     answer partman-crypto/passphrase "$passphrase"
     answer partman-crypto/passphrase-again "$passphrase"
     {%- endif %}
+    muster_confirm_install 2>$files/why || stop "$(tail -n 1 $files/why)"
     set -- $disks
     echo "$*" >$files/disks
     muster_report "" "The installer erases $*"

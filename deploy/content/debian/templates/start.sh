@@ -1,4 +1,5 @@
 {% set links %}{% include "debian/installer-links" %}{% endset -%}
+{% include "debian/sources.sh" %}
 # fetch FILE…: fetches files of this machine from any node.
 fetch() {
     for pause in 0 2 8 20 30 60; do
@@ -60,6 +61,7 @@ stage_start() {
     {%- if links %}
     set_domain_and_ntp_servers
     {%- endif %}
+    configure_wget
     watch_for_failures
     . /lib/preseed/preseed.sh
     early=$(debconf-get preseed/early_command)
@@ -67,6 +69,7 @@ stage_start() {
     [ "$(debconf-get preseed/early_command)" = "$early" ] || preseed_command preseed/early_command
     plan disks /lib/partman/init.d/00muster
     plan other_disks /lib/partman/init.d/51muster
+    plan proxy /usr/lib/base-installer.d/90muster
     plan sources /usr/lib/post-base-installer.d/90muster
     plan efi_packages /usr/lib/pre-pkgsel.d/90muster
     plan system /usr/lib/finish-install.d/08muster

@@ -96,6 +96,7 @@ stage_system() {
     {%- if params["install-passphrase"] and params["install-layout-hook"] %}
     grep -q '^[^#]' /target/etc/crypttab || fail "Param install-passphrase is set, but the layout of install-layout-hook encrypts nothing."
     {%- endif %}
+    add_repositories
     must unasked apt-get -q -y install openssh-server
     {%- if not clocks %} systemd-timesyncd{% endif %}
     {%- if user != "root" %} sudo{% endif %}

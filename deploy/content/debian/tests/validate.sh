@@ -19,4 +19,37 @@ printf 'Jan  1 10:00:00 %s\n' 'in-target: E: Unable to locate package htop' {1..
     'choose-mirror[1]: mirror does not support the release' >"$root/var/log/syslog"
 echo 'set -- watch; . /files/install.sh' >watch
 check_causes watch 'Unable to locate package htop' 'Mirror: http://example.org/debian'
+
+# steps RENDERING COMMANDS: a fresh machine, and the script `steps`, which calls functions of install.sh.
+steps() {
+    machine_for "$1" bios
+    mkdir -p "$root/tmp/muster"
+    grep -v '^\. /usr/share/debconf\|^"stage_' "$1/install.sh" >steps
+    cat >>steps <<'END'
+stop() { echo "$1" >&2; exit 1; }
+forget() { echo "forget $1" >>/commands; }
+answer() { :; }
+unasked() { :; }
+wget() { [ ! -e /files/no-repository ]; }
+END
+    echo "$2" >>steps
+}
+
+steps "$1" stage_disks
+check_stops cancelled steps
+for rendering; do
+    [[ $rendering = *-own-sources ]] || continue
+    steps "$rendering" 'configure_wget; stage_disks; stage_proxy; add_repositories'
+    inside steps >&2
+    has_lines "$root/commands" 'forget /dev/nvme0n1'
+    has_lines "$root/etc/wgetrc" 'no_proxy = tools.example.net' 'proxy_user = LAB\ana'
+    check_certificate "$root/tmp/muster/ca.pem"
+    check_apt_sources "$root/target"
+    check_apt_proxy "$root/target" 90proxy
+    steps "$rendering" stage_disks
+    check_stops early-fails steps
+    steps "$rendering" stage_disks
+    check_stops no-repository steps
+    grep -q 'no signed release' "$root/reports"
+done
 echo '`debconf-set-selections`'

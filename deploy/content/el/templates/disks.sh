@@ -4,6 +4,8 @@ disks=$(muster_disks)
 set -- $(echo "$disks" | sed 's|^/dev/||')
 encrypt={% if params["install-passphrase"] %}$(muster_secret encryption){% endif %}
 {% include "el/forget.sh" -%}
+{% include "common/confirm-install.sh" -%}
+muster_confirm_install || exit 1
 for disk; do forget "$disk" >&2; done
 {% include "common/volume-group.sh" -%}
 group=$(muster_volume_group $disks)

@@ -7,7 +7,7 @@ exceptions() {
 }
 causes() {
     grep -a 'ValidationReport(' /tmp/anaconda.log | grep -v 'error_messages=\[\]' | tail -n 1 | sed 's/.*error_messages=//'
-{%- if params["install-passphrase"] or (registers and params.registration) %}
+{%- if params["install-passphrase"] or params["proxy-credentials"] or (registers and params.registration) %}
     # An error can quote a secret in any escaping, so only its type and known messages are reported.
     exceptions | grep -Eo '^[A-Za-z_.]+(Error|Exception):' | tail -n 1
     exceptions | grep -Eo -e '((missing|broken) (packages|groups)|No match for argument|nothing provides|Failed to download).*' \

@@ -19,7 +19,7 @@ cat >>sources.ks <<'END'
 {%- set path = folder_paths[folder] | replace(from="ARCH", to=arch) if folder_paths else folder ~ "/" ~ arch ~ "/os/" %}
 {% if loop.first %}url --url={% else %}repo --name={{ folder }} --baseurl={% endif -%}
 {{ (mirror | trim_end(pat="/") ~ "/" ~ path) | shell }}
-{%- if params["http-proxy"] %} --proxy={{ params["http-proxy"] | shell }}{% endif %}
+{%- set url = mirror %}{% include "el/proxy-option" %}
 {%- endfor %}
 END
 {%- else %}
@@ -30,7 +30,19 @@ printf '%s\n'{% for url in medium.urls %} {{ (url ~ ("/" if folder == "." else "
 echo '{% if loop.first %}url{% else %}repo --name=medium{{ loop.index }}{% endif %} --mirrorlist=file:///tmp/muster/nodes{{ loop.index }}' >>sources.ks
 {%- endfor %}
 {%- endif %}
+{%- set repositories %}{% include "common/repositories" %}{% endset %}
+{%- for repository in repositories | from_yaml | get(key="dnf") %}
+{%- set url = repository.url %}
+cat >>sources.ks <<'END'
+repo --name=muster-{{ repository.name }} --baseurl={{ url | shell }}{% include "el/proxy-option" %}
+END
+{%- endfor %}
 {%- if registers and params.registration %}
 muster_secret registration >>sources.ks
 echo >>sources.ks
+{%- endif %}
+{%- if params["http-proxy"] and params["proxy-credentials"] %}
+muster_secret proxy-credentials >proxy-credentials
+. ./proxy-credentials
+sed -i "s| --proxy='https*://|&$proxy_login@|" sources.ks
 {%- endif %}

@@ -1,6 +1,33 @@
 # Runs %pre and %post under BIOS and UEFI, and gives ksvalidator each kickstart with the parts that %pre has written.
 . "${BASH_SOURCE[0]%/*}/../../common/tests/checkers.sh"
 
+# read_kickstart FILE: prints the repositories and the SELinux mode that pykickstart finds.
+read_kickstart() {
+    "$python/python" -c 'import sys
+from pykickstart import parser, version
+handler = version.makeVersion("RHEL9")
+parser.KickstartParser(handler).readKickstart(sys.argv[1])
+print("selinux", handler.selinux.selinux)
+for repo in handler.repo.repoList:
+    print(repo.name, repo.baseurl, repo.proxy or "direct")' "$1"
+}
+
+check_own_sources() {
+    read_kickstart "$made.efi" >said
+    has_lines said 'selinux 2' 'muster-tools https://tools.example.net/rpm/$releasever direct' \
+        "muster-far https://far.example.org http://$proxy_user:$proxy_password@proxy.example.org:3128"
+    check_certificate "$root/etc/pki/ca-trust/source/anchors/muster-1.crt"
+    check_certificate "$root/mnt/sysroot/etc/pki/ca-trust/source/anchors/muster-1.crt"
+    has_lines "$root/mnt/sysroot/etc/yum.repos.d/muster-tools.repo" gpgcheck=1 proxy=_none_
+    has_lines "$root/mnt/sysroot/etc/dnf/dnf.conf" 'proxy_username=LAB\ana' "proxy_password=it's@\$(odd|&%"
+    echo "INF Curl error (56) at /repodata/ by http://$proxy_user:$proxy_password@proxy.example.org" >"$root/tmp/packaging.log"
+    check_causes onerror proxy.example.org
+    rm "$root/tmp/packaging.log"
+    check_unreported odd
+    machine_for "$rendering" bios
+    check_stops early-fails pre
+}
+
 kickstarts=()
 for rendering; do
     ! is_new "$rendering/kernel-args" || check_initrd_network "$rendering"
@@ -15,6 +42,7 @@ for rendering; do
     sh -n onerror
     for firmware in bios efi; do
         machine_for "$rendering" $firmware
+        mkdir -p "$root"/{,mnt/sysroot/}etc/pki/ca-trust
         inside pre >&2
         inside post >&2
         check_end
@@ -27,6 +55,12 @@ for rendering; do
     for profile in "$root"/mnt/sysroot/etc/NetworkManager/system-connections/*; do check_connection "$profile"; done
     ! grep -q ' AAAA' "$rendering/params.json" || grep -rq --include=authorized_keys ' AAAA' "$root/mnt"
     [ ! -s "$rendering/encryption" ] || grep -qFf "$rendering/encryption" "$root/tmp/muster/disks.ks"
+
+    [[ $rendering != *-own-sources ]] || check_own_sources
+    if [[ $rendering = *-commands-in-hook ]]; then
+        read_kickstart "$made.efi" >said
+        has_lines said 'selinux 2' 'site http://packages.example.org/site direct'
+    fi
 
     if [[ $rendering = *-install-interface ]] && grep -q primary "$rendering/params.json"; then
         # The installer's bond has given its MAC to both members.
@@ -46,6 +80,8 @@ for rendering; do
         mkdir -p "$block"/{nvme0n1/nvme0n1p1/{partition,holders/md127},md127/holders/dm-0/dm}
         echo old-root >"$block/md127/holders/dm-0/dm/name"
         printf '  /dev/nvme0n1p2 vg_m1_2\n  /dev/sdb3      vg_m1  \n' >"$root/files/volumes"
+        check_stops cancelled pre
+        rm "$root/files/cancelled"
         inside pre >&2
         rm -r "$block"/{nvme0n1/nvme0n1p1,md127}
         [ "$(grep -o '^dmsetup.*\|^mdadm.*\|^wipefs.*' "$root/commands" | sed 's/.* //' | xargs)" = 'old-root /dev/md127 /dev/nvme0n1p1 /dev/nvme0n1' ]

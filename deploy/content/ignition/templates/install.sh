@@ -5,6 +5,10 @@
 {% include "common/disks.sh" %}
 {% include "common/boot-order.sh" %}
 {% include "common/forget.sh" %}
+{% include "common/confirm-install.sh" %}
+{%- if params["install-early"] %}
+{% include "common/early.sh" %}
+{%- endif %}
 # refuse REASON: ends the install before the disk is written.
 refuse() {
     echo "$1" >&2
@@ -74,14 +78,17 @@ trap '[ $? = 0 ] || report_failure' EXIT
 
 # The log is not a pipe, because flatcar-install leaves a process behind that would keep it open.
 (
+    {%- if params["install-early"] %}
+    muster_early
+    {%- endif %}
     disk=$(muster_disks)
     sector_size=$(cat "/sys/block/${disk#/dev/}/queue/logical_block_size")
     check_labels
     prepare
     muster_report "" "installing on $disk" || true
-    # This comes last: the token of a cancelled install no longer gets the config.
     download config.ign{% for url in machine.urls %} {{ (url ~ "/t/" ~ machine.token) | shell }}{% endfor %}
     check_config
+    muster_confirm_install
     forget "${disk#/dev/}"
     write_disk
     add_boot_entry || echo "The UEFI boot entry could not be added; check it in the firmware." >>"$muster_notes"

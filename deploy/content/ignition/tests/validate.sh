@@ -110,6 +110,9 @@ check_disks() {
 
 check_failures() {
     live_os bios
+    check_stops cancelled "$rendering/install.sh"
+
+    live_os bios
     rm "$root/files/config.ign"
     check_refused 'no node sent config.ign: .*403'
 
@@ -153,6 +156,17 @@ check_full() {
     check_failures
 }
 
+check_own_sources() {
+    unpack "$rendering/config.ign"
+    check_certificate "$(find unpacked -name muster-1.pem)"
+    has_lines unpacked/etc/systemd/system/docker.service.d/50-muster-proxy.conf EnvironmentFile=/etc/muster/proxy.env
+    has_lines unpacked/etc/muster/proxy.env "https_proxy=http://$proxy_user:$proxy_password@proxy.example.org:3128" \
+        no_proxy=localhost,127.0.0.1,::1,.example.net,198.51.100.0/24
+    [ "$os" = flatcar ] || has_lines unpacked/etc/yum.repos.d/muster-tools.repo gpgcheck=1
+    live_os bios
+    check_stops early-fails "$rendering/install.sh"
+}
+
 for rendering; do
     check_ignition "$rendering/live.ign"
     check_ignition "$rendering/config.ign"
@@ -165,5 +179,6 @@ for rendering; do
     if grep -q ifname=nic1 "$rendering/kernel-args"; then grep -q append-karg=ifname=nic1 "$root/commands"; fi
     for profile in "$root"/target/*.nmconnection; do check_connection "$profile"; done
     [[ $rendering != *-full ]] || check_full
+    [[ $rendering != *-own-sources ]] || check_own_sources
 done
 if [ "$os" = flatcar ]; then echo "\`ignition-validate\`"; else echo "\`ignition-validate\`, \`nmcli\`"; fi

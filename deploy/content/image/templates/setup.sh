@@ -11,6 +11,24 @@ echo deb {{ mirrors.image | shell }} {{ medium.facts.suite | shell }} main non-f
 proxy={{ params["http-proxy"] | shell }}
 [ ! -d /etc/apt ] || printf 'Acquire::%s::Proxy "%s";\n' http "$proxy" https "$proxy" >/etc/apt/apt.conf.d/90proxy
 [ ! -d /etc/dnf ] || echo "proxy=$proxy" >>/etc/dnf/dnf.conf
+{%- set text %}{% include "common/apt-exemptions" %}{% endset %}
+{%- if text %}
+[ ! -d /etc/apt ] || {% include "common/print" %} >>/etc/apt/apt.conf.d/90proxy
+{%- endif %}
+{%- if params["proxy-credentials"] %}
+{% include "common/proxy-credentials" %}{% include "common/proxy.sh" -%}
+[ ! -d /etc/apt ] || muster_apt_login ""
+[ ! -d /etc/dnf ] || muster_dnf_login ""
+{%- endif %}
+{%- endif %}
+{%- if params["ca-certificates"] %}
+{% include "common/certificates.sh" -%}
+muster_trust_certificates ""
+{%- endif %}
+{%- if params.repositories %}
+{% include "common/apt-repositories.sh" %}{% include "common/dnf-repositories.sh" -%}
+[ ! -d /etc/apt ] || muster_apt_repositories ""
+[ ! -d /etc/dnf ] || muster_dnf_repositories ""
 {%- endif %}
 {%- if params.locale %}
 [ ! -e /etc/locale.gen ] || echo {{ params.locale | shell }} UTF-8 >>/etc/locale.gen

@@ -24,7 +24,23 @@ check_rhel_network() {
     has_lines "$root/commands" 'connection reload'
 }
 
+check_own_sources() {
+    machine_for "$1" bios
+    mkdir -p "$root/etc/apt/apt.conf.d"
+    as_json <"$1/user-data" | jq -r '"set -e", .bootcmd[0][-1]' >bootcmd
+    inside bootcmd >&2
+    check_apt_sources "$root"
+    check_apt_proxy "$root" 90proxy
+    inside choose-disk >&2
+    check_stops early-fails choose-disk
+}
+
+echo 'again() { exit 1; }; . /files/choose-disk.sh' >choose-disk
+machine_for "$1" bios
+check_stops cancelled choose-disk
+
 for rendering; do
+    [[ $rendering != *-own-sources ]] || check_own_sources "$rendering"
     if [[ $rendering = *-trunk ]]; then
         check_rhel_network "$rendering" sysconfig
         check_rhel_network "$rendering" network-manager

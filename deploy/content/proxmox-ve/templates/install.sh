@@ -8,6 +8,15 @@ muster_failed=/tmp/muster/failed muster_notes=/tmp/muster/notes
 {% include "common/disks.sh" %}
 {% include "common/boot-order.sh" %}
 {% include "proxmox-ve/lease.sh" %}
+{%- if params["ca-certificates"] %}
+{% include "common/certificates.sh" %}
+{%- endif %}
+{%- if params.repositories %}
+{% include "common/apt-repositories.sh" %}
+{%- endif %}
+{%- if params["install-early"] %}
+{% include "common/early.sh" %}
+{%- endif %}
 {%- if params["install-late"] %}
 {% include "common/late.sh" %}
 {%- endif %}
@@ -29,6 +38,9 @@ hide_boot_arguments() {
 # This runs before Proxmox looks at the network.
 prepare() {
     muster_confirm_install restart_dhcp || exit 1
+{%- if params["install-early"] %}
+    muster_early || exit 1
+{%- endif %}
     hide_boot_arguments
 }
 
@@ -51,6 +63,12 @@ print_answers() {
 
 set_up_system() {
     proxmox-chroot prepare || fail "The new system could not be mounted."
+{%- if params["ca-certificates"] %}
+    muster_trust_certificates /target chroot /target || fail "The CA certificates could not be added."
+{%- endif %}
+{%- if params.repositories %}
+    muster_apt_repositories /target || fail "The repositories could not be added."
+{%- endif %}
 {%- if params["install-agent"] %}
     muster_agent chroot /target || exit 1
 {%- endif %}
@@ -65,6 +83,7 @@ set_up_system() {
 }
 
 run_installer() {
+    [ ! -e $muster_failed ] || exit 1
     muster_confirm_install || exit 1
     proxmox-auto-installer || fail "Proxmox's installer has failed:
 $(tail -n 15 /tmp/auto_installer.log | muster_redact)"

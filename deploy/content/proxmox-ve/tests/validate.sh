@@ -42,6 +42,11 @@ for rendering; do
     program proxmox-auto-installer true
     inside step-install >&2
     check_end
+    [[ $rendering = *-own-sources ]] || continue
+    check_apt_sources "$root/target"
+    boot "$rendering" bios
+    check_stops early-fails step-prepare
+    if inside step-install >said 2>&1; then false; fi
 done
 
 machine_for "$1" bios

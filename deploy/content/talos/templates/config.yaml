@@ -23,7 +23,7 @@
   {%- set settings = {...settings, "install": {...(settings.install or {}), ...choice} } -%}
 {%- endif -%}
 {%- if params["http-proxy"] -%}
-  {%- set proxy = params["http-proxy"] -%}
+  {%- set proxy %}{% include "common/proxy-url" %}{% endset -%}
   {%- set no_proxy %}{% include "talos/no-proxy" %}{% endset -%}
   {%- set env = {"http_proxy": proxy, "https_proxy": proxy, "no_proxy": no_proxy, ...(settings.env or {})} -%}
   {%- set settings = {...settings, "env": env} -%}
@@ -60,6 +60,26 @@ hostname: "{% include "common/hostname" %}{% if domain %}.{{ domain }}{% endif %
 apiVersion: v1alpha1
 kind: TimeSyncConfig
 ntp: {servers: {{ params["ntp-servers"] | json }}}
+{%- endif %}
+
+{%- if params["ca-certificates"] %}
+{%- set certificates %}{% include "common/certificates" %}{% endset %}
+---
+apiVersion: v1alpha1
+kind: TrustedRootsConfig
+name: muster
+certificates: {{ ((certificates | from_yaml | join(sep="\n")) ~ "\n") | json }}
+{%- endif %}
+
+{%- if params["answers-hook"] %}
+{%- for document in render(template=params["answers-hook"]) | from_yaml(all=true) %}
+{%- if document is not map or not document.kind %}
+{{ throw(message="param `answers-hook` takes only Talos documents with a `kind`; put other settings into `talos-config`") }}
+{%- endif %}
+---
+{{ document | json }}
+{%- endfor %}
+# Further documents are from the template {{ params["answers-hook"] | json }}.
 {%- endif %}
 
 {%- if params["network-hook"] %}

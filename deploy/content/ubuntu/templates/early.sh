@@ -12,9 +12,24 @@ stop() { echo "$1" >&2; muster_report failed "$1. Nothing was erased."; exit 1; 
 { ip route; ip -6 route; } | grep -q '^default' ||
     stop "Without a default route the installer uses no mirror. Give the subnet a router, or unset param packages"
 {%- endif %}
+{% include "common/confirm-install.sh" -%}
+{% if params["install-passphrase"] or params["proxy-credentials"] %}{% include "common/secret.sh" %}{% endif -%}
+{% if params["ca-certificates"] %}{% include "common/certificates.sh" -%}
+muster_trust_certificates ""
+cp /etc/ssl/certs/ca-certificates.crt /run/muster-ca.pem
+chmod 644 /run/muster-ca.pem
+{% endif -%}
+{% if params["http-proxy"] and params["proxy-credentials"] %}{% include "common/proxy.sh" -%}
+muster_secret proxy-credentials >proxy-credentials
+. ./proxy-credentials
+muster_apt_login /run/muster
+{% endif -%}
+{% if params["install-early"] %}{% include "common/early.sh" -%}
+muster_early
+{% endif -%}
 {% include "common/disks.sh" -%}
 disks=$(muster_disks)
-{% if params["install-passphrase"] %}{% include "common/secret.sh" -%}
+{% if params["install-passphrase"] -%}
 muster_secret passphrase >passphrase
 {% endif -%}
 set -- $disks
@@ -29,4 +44,5 @@ if [ -d /sys/firmware/efi ]; then uefi=true bios=false; else uefi=false bios=tru
 for pair in "GROUP=$(muster_volume_group "$@")" "DISK1=$1" "DISK2=${2:-none}" UEFI=$uefi BIOS=$bios KEYFILE=/run/muster/passphrase; do
     sed -i "s|: MUSTER_${pair%=*}\$|: ${pair#*=}|" /autoinstall.yaml
 done
+muster_confirm_install
 muster_report "" "installing on $*" || true

@@ -1,5 +1,18 @@
 set -e
 . /run/muster/report.sh
+{%- if params["ca-certificates"] %}
+{% include "common/certificates.sh" -%}
+muster_trust_certificates /target curtin in-target --target=/target --
+{%- endif %}
+{%- if params["http-proxy"] and params["proxy-credentials"] %}
+. /run/muster/proxy-credentials
+{% include "common/proxy.sh" -%}
+muster_apt_login /target
+{%- endif %}
+{%- if params["ca-certificates"] or params["proxy-credentials"] %}
+apt_conf=/target/etc/apt/apt.conf.d/94curtin-config
+[ ! -e $apt_conf ] || sed -i '\|"/run/muster|d' $apt_conf
+{%- endif %}
 {#- The key `network` would change the network of the installer too, which might then reach no node. #}
 {%- if params.network or params["network-hook"] or ipv6 %}
 cd /target/etc

@@ -16,6 +16,9 @@ json.dump(answers, sys.stdout)' <"$rendering/user-data" >answers.json
         machine_for "$rendering" $firmware
         cp answers.yaml "$root/autoinstall.yaml"
         inside early >&2
+        # curtin writes this file.
+        mkdir -p "$root/target/etc/apt/apt.conf.d"
+        jq -r '.apt.conf // ""' answers.json >"$root/target/etc/apt/apt.conf.d/94curtin-config"
         inside late >&2
         check_end
         grep -q 'path: /dev/' "$root/autoinstall.yaml"
@@ -30,6 +33,16 @@ json.dump(answers, sys.stdout)' <"$rendering/user-data" >answers.json
 
     [[ $rendering != *-mirror ]] || check_causes error 'mirror: http://packages.example.org/linux'
 
+    if [[ $rendering = *-own-sources ]]; then
+        [ "$(jq -r '.apt.sources[].source, .updates' answers.json | xargs)" = 'deb https://tools.example.net/deb ./ all' ]
+        for file in $(jq -r .apt.conf answers.json | grep -o '/run/[^"]*'); do [ -e "$root$file" ]; done
+        if grep -r /run/ "$root/target/etc/apt" >&2; then false; fi
+        check_apt_proxy "$root/target" 94curtin-config
+        check_certificate "$root/target/usr/local/share/ca-certificates/muster-1.crt"
+        machine_for "$rendering" bios
+        check_stops early-fails early
+    fi
+
     [[ $rendering = *-full ]] || continue
     printf 'Jan 01 10:00:00 host subiquity_log.12[34]: %s\n' 'E: Unable to locate package htop' 'OSError: no room' >"$root/files/journal"
     check_causes error 'Unable to locate package htop' 'OSError: no room'
@@ -40,6 +53,8 @@ json.dump(answers, sys.stdout)' <"$rendering/user-data" >answers.json
     machine_for "$rendering" bios
     udev sda ID_FS_TYPE=ddf_raid_member
     check_failure early error 'sda is a member of a firmware RAID'
+    machine_for "$rendering" bios
+    check_stops cancelled early
     machine_for "$rendering" bios
     : >"$root/files/no-router"
     check_failure early error 'default route'
