@@ -134,6 +134,8 @@ pub struct Controller {
     pub serial: String,
     /// The UUID of its machine.
     pub uuid: Option<&'static str>,
+    /// Its own MAC and HTTPS port. Without them, it lists no manager.
+    pub manager: Option<(&'static str, u16)>,
     /// The MAC of its machine.
     pub mac: String,
     /// Whether the machine is on.

@@ -1,6 +1,6 @@
 //! Finds out which machine an IPMI session has reached, so that no key is typed into the console of another one.
 
-use muster_model::{BmcCause, BmcIdentity, BmcProblem, BmcProtocol};
+use muster_model::{BmcCause, BmcIdentity, BmcProblem, BmcProtocol, Mac};
 use uuid::Uuid;
 
 use super::session::{Command, Session};
@@ -9,6 +9,9 @@ use crate::redfish::Redfish;
 use crate::{Target, problem, protocol_in_use};
 
 const GET_SYSTEM_GUID: Command = (0x06, 0x37);
+const GET_LAN_PARAMETER: Command = (0x0c, 0x02);
+const PRESENT_CHANNEL: u8 = 0x0e;
+const MAC_PARAMETER: u8 = 5;
 const HTTPS_PORT: u16 = 443;
 
 const ADVICE: &str = "set the address of this machine's own BMC, or use `muster machines bmc ssh`";
@@ -20,41 +23,63 @@ pub async fn system_guid(session: &mut Session) -> Result<[u8; 16], BmcProblem> 
     Ok(guid.unwrap_or(session.guid))
 }
 
-/// The GUID that the session of a console must have. A Redfish address that leaves no doubt needs none, because some
-/// BMCs, such as Supermicro's, report a GUID by IPMI that is not the UUID of their system.
-pub async fn required_guid(
+/// §23.2. The MAC at which the session has reached the BMC.
+async fn bmc_mac(session: &mut Session) -> Option<Mac> {
+    let request = [PRESENT_CHANNEL, MAC_PARAMETER, 0, 0];
+    let (code, data) = session.ask(GET_LAN_PARAMETER, &request).await.ok()?;
+    match (code, data.as_slice()) {
+        (0, [_revision, mac @ ..]) => <[u8; 6]>::try_from(mac).ok().map(Mac),
+        _ => None,
+    }
+}
+
+/// What proves that a session has reached a machine. One match is enough, because some BMCs, such as Supermicro's,
+/// report a GUID by IPMI that is not the UUID of their system.
+pub struct IdentityProof {
+    guid: Option<Uuid>,
+    /// Empty if the BMC has other systems too.
+    bmc_macs: Vec<Mac>,
+}
+
+/// What the session of a console must show. A Redfish address that leaves no doubt needs nothing.
+pub async fn required_proof(
     target: &Target,
     identity: &BmcIdentity,
     is_host_shared: bool,
-) -> Result<Option<Uuid>, BmcProblem> {
-    let guid = identity.guid.as_ref().and_then(|guid| guid.parse().ok());
+) -> Result<Option<IdentityProof>, BmcProblem> {
+    let mut proof = IdentityProof {
+        guid: identity.guid.as_ref().and_then(|guid| guid.parse().ok()),
+        bmc_macs: Vec::new(),
+    };
     if protocol_in_use(target.protocol, target.certificate) == BmcProtocol::Ipmi {
-        return Ok(guid);
+        return Ok(proof.guid.is_some().then_some(proof));
     }
-    if is_own_address(target, is_host_shared).await {
+    let has_one_system = is_only_system(target).await;
+    let is_alone = has_one_system && !is_host_shared;
+    if is_alone && target.port.is_none_or(|port| port == HTTPS_PORT) {
         return Ok(None);
     }
-    guid.map(Some).ok_or_else(|| {
-        let why = format!(
-            "IPMI at {} may belong to another machine, and Redfish reports no UUID to compare; {ADVICE}",
-            target.host
-        );
-        problem(BmcCause::Identity, why)
-    })
+    let mut redfish = Redfish::new(target.clone());
+    let answers = redfish.status().await.is_ok();
+    let needs_no_proof = answers
+        && (redfish.ignores_ipmi_guid().await
+            || (is_alone && redfish.own_port().await == target.port));
+    if answers && has_one_system && !needs_no_proof {
+        proof.bmc_macs = redfish.own_macs().await.unwrap_or_default();
+    }
+    redfish.close().await;
+    if needs_no_proof {
+        return Ok(None);
+    }
+    if proof.guid.is_none() && proof.bmc_macs.is_empty() {
+        return Err(doubt("Redfish reports no UUID to compare"));
+    }
+    Ok(Some(proof))
 }
 
-/// Whether IPMI at the host of a Redfish address belongs to the same machine.
-async fn is_own_address(target: &Target, is_host_shared: bool) -> bool {
-    let is_alone = !is_host_shared && is_only_system(target).await;
-    if is_alone && target.port.is_none_or(|port| port == HTTPS_PORT) {
-        return true;
-    }
-    let mut redfish = Redfish::new(target.clone());
-    let is_own = redfish.status().await.is_ok()
-        && (redfish.ignores_ipmi_guid().await
-            || is_alone && redfish.own_port().await == target.port);
-    redfish.close().await;
-    is_own
+fn doubt(why: &str) -> BmcProblem {
+    let detail = format!("IPMI at this address may belong to another machine: {why}; {ADVICE}");
+    problem(BmcCause::Identity, detail)
 }
 
 /// Whether the address leads to the same system without its path.
@@ -70,17 +95,21 @@ async fn is_only_system(target: &Target) -> bool {
     found.is_some_and(|path| path.trim_end_matches('/').eq_ignore_ascii_case(&named))
 }
 
-/// The problem, if the session has another GUID.
-pub async fn check(session: &mut Session, required: Uuid) -> Result<(), BmcProblem> {
+/// The problem, if the session shows neither the GUID nor one of the MACs.
+pub async fn check(session: &mut Session, proof: &IdentityProof) -> Result<(), BmcProblem> {
     let found = system_guid(session).await?;
-    if is_same(found, required) {
-        return Ok(());
+    let why = match proof.guid {
+        Some(required) if is_same(found, required) => return Ok(()),
+        Some(required) => format!(
+            "it reports the GUID {}, and not {required}",
+            Uuid::from_bytes_le(found)
+        ),
+        None => "it does not report the MAC of this machine's BMC".to_owned(),
+    };
+    match bmc_mac(session).await {
+        Some(mac) if proof.bmc_macs.contains(&mac) => Ok(()),
+        _ => Err(doubt(&why)),
     }
-    let found = Uuid::from_bytes_le(found);
-    let why = format!(
-        "IPMI at this address may belong to another machine: it reports the GUID {found}, and not {required}; {ADVICE}"
-    );
-    Err(problem(BmcCause::Identity, why))
 }
 
 /// BMCs send a GUID as RFC 4122 says, as SMBIOS does, or backwards (§20.8). By Redfish they use either of the first two.

@@ -49,7 +49,7 @@ impl Sol {
         is_host_shared: bool,
         evict: bool,
     ) -> Result<Self, BmcProblem> {
-        let required_guid = identity::required_guid(&target, machine, is_host_shared).await?;
+        let proof = identity::required_proof(&target, machine, is_host_shared).await?;
         if protocol_in_use(target.protocol, target.certificate) == BmcProtocol::Redfish {
             // That is the port of Redfish.
             target.port = None;
@@ -59,8 +59,8 @@ impl Sol {
             problem(failure.cause, format!("{failure}; {hint}"))
         })?;
         let activated = async {
-            if let Some(guid) = required_guid {
-                identity::check(&mut session, guid).await?;
+            if let Some(proof) = &proof {
+                identity::check(&mut session, proof).await?;
             }
             activate(&mut session, evict).await
         };

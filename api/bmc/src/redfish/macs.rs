@@ -75,6 +75,15 @@ impl Redfish {
         }
     }
 
+    /// The MACs of the BMC itself.
+    pub async fn own_macs(&mut self) -> Result<Vec<Mac>, BmcProblem> {
+        let manager = self.manager().await?;
+        let nics = self
+            .cards_in(linked(&manager["EthernetInterfaces"]))
+            .await?;
+        Ok(nics.concat())
+    }
+
     async fn cards_in(&mut self, collection: Option<String>) -> Result<Vec<Card>, BmcProblem> {
         let mut cards = Vec::new();
         for path in self.client.members(collection).await? {

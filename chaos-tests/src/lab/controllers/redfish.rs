@@ -50,6 +50,9 @@ impl Controller {
         if let Some(resource) = self.hardware.answer(head.method.as_str(), path, body) {
             return (200, resource);
         }
+        if let Some(resource) = self.manager_resource(path) {
+            return (200, resource);
+        }
         if let Some(answer) = self.maintain(head.method.as_str(), path, body) {
             return answer;
         }
@@ -79,6 +82,19 @@ impl Controller {
         }
     }
 
+    fn manager_resource(&self, path: &str) -> Option<Value> {
+        let (mac, port) = self.manager?;
+        Some(match path.strip_prefix("/1/Manager")? {
+            "" => {
+                json!({"EthernetInterfaces": link("/1/Manager/Nics"), "NetworkProtocol": link("/1/Manager/Protocols")})
+            }
+            "/Nics" => json!({"Members": [link("/1/Manager/Nics/1")]}),
+            "/Nics/1" => json!({"MACAddress": mac}),
+            "/Protocols" => json!({"HTTPS": {"Port": port}}),
+            _ => return None,
+        })
+    }
+
     fn vendor(&self) -> &'static str {
         match self.make {
             Make::Plain => "Contoso",
@@ -100,6 +116,7 @@ impl Controller {
             "SerialNumber": serial,
             "UUID": self.uuid,
             "SKU": sku,
+            "Links": {"ManagedBy": self.manager.map(|_| [link("/1/Manager")])},
             "Model": "R1",
             "BiosVersion": self.hardware.bios_version,
             "Status": {"Health": self.hardware.status},

@@ -8,7 +8,7 @@ use std::process::{Child, Stdio};
 
 use anyhow::{Context, Result, ensure};
 use muster_chaos::lab::cluster::Cluster;
-use muster_chaos::lab::controllers::emulators::{Emulator, GUID};
+use muster_chaos::lab::controllers::emulators::{Emulator, GUID, MAC as BMC_MAC};
 use muster_chaos::lab::controllers::{Controllers, Make, PASSWORD, USER};
 use muster_chaos::lab::machine::{Firmware, Machine};
 use muster_chaos::lab::{content, payload, wait_until};
@@ -107,19 +107,25 @@ fn ipmi_sim_is_recorded_and_typed_on_and_the_next_tenant_sees_nothing() -> Resul
 }
 
 const OTHER_UUID: Option<&str> = Some("4c4c4544-0058-4b10-8032-b7c04f513533");
+const OTHER_MAC: &str = "52:54:00:00:01:09";
 
 cases! {
-    sol_refuses_another_machine_at_port_623: beside_redfish(&[":444"], OTHER_UUID, Some("reports the GUID"));
-    sol_refuses_another_machine_on_a_shared_host: beside_redfish(&["", ":444"], OTHER_UUID, Some("reports the GUID"));
-    sol_refuses_a_second_system_without_a_uuid: beside_redfish(&["/redfish/v1/Systems/HGX_Baseboard_0"], None, Some("no UUID"));
-    sol_accepts_the_same_guid_beside_another_port: beside_redfish(&[":444"], Some(GUID), None);
-    sol_accepts_the_only_system_of_an_ordinary_bmc: beside_redfish(&["/redfish/v1/Systems/1"], OTHER_UUID, None);
+    sol_refuses_another_machine_at_port_623: beside_redfish(&[":444"], OTHER_UUID, (OTHER_MAC, 443), Some("reports the GUID"));
+    sol_refuses_another_machine_on_a_shared_host: beside_redfish(&["", ":444"], OTHER_UUID, (OTHER_MAC, 443), Some("reports the GUID"));
+    sol_refuses_another_bmc_without_a_uuid: beside_redfish(&[":444"], None, (OTHER_MAC, 443), Some("report the MAC"));
+    sol_refuses_a_second_system_without_a_uuid: beside_redfish(&["/redfish/v1/Systems/HGX_Baseboard_0"], None, (BMC_MAC, 443), Some("no UUID"));
+    sol_accepts_the_same_guid_beside_another_port: beside_redfish(&[":444"], Some(GUID), (OTHER_MAC, 443), None);
+    sol_accepts_the_same_bmc_behind_a_forwarded_port: beside_redfish(&[":444"], OTHER_UUID, (BMC_MAC, 443), None);
+    sol_accepts_the_same_bmc_on_a_shared_host: beside_redfish(&["", ":444"], None, (BMC_MAC, 443), None);
+    sol_accepts_a_bmc_at_its_own_port: beside_redfish(&[":444"], OTHER_UUID, (OTHER_MAC, 444), None);
+    sol_accepts_the_only_system_of_an_ordinary_bmc: beside_redfish(&["/redfish/v1/Systems/1"], OTHER_UUID, (OTHER_MAC, 443), None);
 }
 
 /// The host of `ipmi_sim` has Redfish at the ports 443 and 444. `url_ends` are those of the BMCs of `m1`, `m2` ….
 fn beside_redfish(
     url_ends: &[&str],
     uuid: Option<&'static str>,
+    manager: (&'static str, u16),
     refusal: Option<&str>,
 ) -> Result<()> {
     let cluster = found(1)?;
@@ -130,6 +136,7 @@ fn beside_redfish(
     for number in 0..2 {
         let mut controller = controllers.get(number);
         (controller.make, controller.uuid) = (Make::Hgx, uuid);
+        controller.manager = Some(manager);
     }
     with_logs(&cluster, || {
         for (number, end) in (1..).zip(url_ends) {
