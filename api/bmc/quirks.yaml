@@ -117,7 +117,7 @@
   chassis_health: false
 - vendor: Ami
   source: NVIDIA/libredfish, tests/mockups; it comes before Nvidia, because a DGX fits both
-  bios_update_needs_restart: true
+  bios_update_needs_power_off: true
   bmc_firmware: [hostbmc]
   media_switch: /Oem/Ami/VirtualMedia/RMediaStatus
   chassis_health: false

@@ -139,7 +139,7 @@ impl Redfish {
             }
             Err(problem) => return Err(problem),
         };
-        match self.must_be_off_for_bios() {
+        match self.should_be_off_for_bios() {
             true => yes(format!(
                 "{way}; shut the machine down before you update its BIOS"
             )),

@@ -64,6 +64,8 @@ pub struct Quirks {
     pub bmc_firmware: Vec<String>,
     /// A new BIOS needs a restart, and its task does not say so.
     pub bios_update_needs_restart: bool,
+    /// The same, and the update is refused unless Muster can restart the machine.
+    pub bios_update_needs_power_off: bool,
     /// Images are uploaded even if the BMC offers to fetch them.
     pub prefer_upload: bool,
     /// The parameters of an upload.

@@ -85,8 +85,9 @@ impl Redfish {
     }
 
     /// Whether a new BIOS would wait for a restart that Muster cannot know to be safe.
-    pub(super) fn must_be_off_for_bios(&self) -> bool {
-        self.known_quirks().bios_update_needs_restart
+    pub(super) fn should_be_off_for_bios(&self) -> bool {
+        let quirks = self.known_quirks();
+        (quirks.bios_update_needs_restart || quirks.bios_update_needs_power_off)
             && !self.is_off()
             && self.boot_progress().stage == BootStage::Unknown
     }
@@ -179,7 +180,10 @@ impl Flasher for Redfish {
         let way = self
             .way_to_update(&service, protocol_of(&source.url))
             .await?;
-        if component.kind == ComponentKind::Bios && self.must_be_off_for_bios() {
+        if component.kind == ComponentKind::Bios
+            && self.known_quirks().bios_update_needs_power_off
+            && self.should_be_off_for_bios()
+        {
             return Err(unsupported(
                 "this update needs a restart, but the BMC does not show when one is safe, so nothing was sent; run `muster machines power shutdown` first",
             ));

@@ -7,6 +7,7 @@ use muster_bmc::order::Ending;
 use muster_model::{PowerOrder, PowerPhase};
 use serde_json::json;
 use tempfile::NamedTempFile;
+use tokio::time::{Instant, sleep};
 
 use super::{has_failed, is_done, on_each};
 use crate::simulated::profiles::Profile::{self, *};
@@ -107,8 +108,26 @@ async fn a_running_machine_is_restarted_once_for_its_bios() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_running_machine_that_could_not_be_restarted_is_not_flashed() {
-    on_each(&WITHOUT_PROGRESS, async |bench, _| {
+async fn a_running_machine_without_boot_progress_is_flashed_and_its_owner_restarts_it() {
+    on_each(&[Lenovo, Supermicro], async |bench, _| {
+        let update = Update::of(&bench, Kind::Bios);
+        let restart_from_os = async {
+            sleep(Duration::from_secs(20 * 60)).await;
+            assert_eq!(phase(&bench), Some(Phase::Written));
+            bench.controller().server().post_ends_at = Some(Instant::now());
+        };
+        tokio::join!(update.succeeds(&bench), restart_from_os);
+        assert_eq!(bench.controller().done.len(), 1, "only the image is sent");
+    })
+    .await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn with_the_quirk_a_running_machine_that_could_not_be_restarted_is_not_flashed() {
+    on_each(&WITHOUT_PROGRESS, async |mut bench, profile| {
+        if matches!(profile, Lenovo | Supermicro) {
+            bench.site_quirks = vec![json!({"vendor": "", "bios_update_needs_power_off": true})];
+        }
         has_failed(&Update::of(&bench, Kind::Bios).run(&bench).await, "shut");
         bench.is_untouched();
     })
