@@ -151,6 +151,10 @@ pub fn lacking(state: &State, object: &Object) -> Vec<Problem> {
         Object::Provider(provider) if provider.public_client_secret.as_deref() == Some(HIDDEN) => {
             problems.push(missing_secret("public_client_secret", no_value()));
         }
+        Object::PowerDriver(driver) => {
+            let hidden = driver.urls().filter(|(_, url)| *url == HIDDEN);
+            problems.extend(hidden.map(|(field, _)| missing_secret(field, no_value())));
+        }
         _ => {}
     }
     problems.extend(lacking_in_texts(state, object));

@@ -39,7 +39,7 @@ pub fn hide(kind: ObjectKind, fields: &mut Fields) {
             ObjectKind::PowerDriver => fields
                 .get(name)
                 .and_then(Value::as_str)
-                .is_some_and(urls::may_have_token_in_path),
+                .is_some_and(|url| !urls::is_only_server(url)),
             _ => true,
         };
         if let Some(value) = fields.get_mut(name).filter(|_| is_credential) {

@@ -12,6 +12,7 @@ use std::sync::Arc;
 
 use muster_input::params::{Fitted, fit, is_cut_hash, netplan};
 use muster_input::read::{SMALL_ROOM, documents_within};
+use muster_input::secrets;
 use muster_raft::{Keyring, Purpose};
 use muster_storage::State;
 use muster_storage::access::{Rights, Target, Verb};
@@ -179,9 +180,19 @@ impl Schemas {
         if errors.is_empty() {
             return Ok(());
         }
+        let mut shown = Value::clone(&value);
+        if param == BIOS_PARAM {
+            secrets::hide_inside(param, &mut shown);
+        }
         let mut causes = errors.iter().filter_map(|error| {
-            let why = words::why(&measured.schema, error, errors.len() == 1)?;
-            Some((format!("{field}{}", error.instance_path()), why))
+            let place = error.instance_path().as_str();
+            let has_password = shown.pointer(place) != value.pointer(place);
+            let why = if has_password {
+                UNFIT.to_owned()
+            } else {
+                words::why(&measured.schema, error, errors.len() == 1)?
+            };
+            Some((format!("{field}{place}"), why))
         });
         let (place, first) = causes
             .next()

@@ -6,6 +6,7 @@ use muster_storage::model::Object;
 use serde_json::{Value, json};
 
 use crate::common::Api;
+use crate::common::rack::mac;
 
 const MACHINE: &str = "/api/v1/machines/m1";
 
@@ -161,5 +162,27 @@ async fn a_password_of_an_older_version_is_encrypted_only_when_the_settings_chan
             .expect(200)
             .json();
         assert_eq!(profile["params"]["bios-settings"]["SysPwd"], expected);
+    }
+}
+
+#[tokio::test]
+async fn an_unencrypted_password_gets_a_warning_and_no_problem_quotes_it() {
+    let api = site().await;
+    let machine = json!([{"kind": "machine", "name": "m1", "macs": [mac(1)],
+        "params": {"bios-settings": {"AdminPassword": "a", "UserPass": "hush", "Sriov": "Enabled"}}}]);
+    let answer = api.apply(&machine).await.expect(200).text;
+    assert!(answer.contains("stored unencrypted"), "{answer}");
+
+    let schema = json!({"additionalProperties": {"enum": ["On", "Off"]}});
+    let param = json!({"name": "bios-settings", "schema": schema});
+    let object = Object::Param(serde_json::from_value(param).unwrap());
+    api.propose(Command::Put {
+        object,
+        mode: PutMode::Create,
+    })
+    .await;
+    let problems = api.get(MACHINE).await.json()["problems"].to_string();
+    for (word, is_shown) in [("UserPass", true), ("Enabled", true), ("hush", false)] {
+        assert_eq!(problems.contains(word), is_shown, "{word}: {problems}");
     }
 }

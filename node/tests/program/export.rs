@@ -86,11 +86,14 @@ impl Generator {
             ObjectKind::Param => json!([
                 {"name": "pin", "secure": true, "default": self.secret()},
                 {"name": "proxy", "default": [self.text()]},
+                {"name": "bios-settings", "default": {"AdminPass": MARK, "Security": {"SysPwd": MARK}}},
             ]),
             ObjectKind::Profile => {
                 let texts = FORMS.map(|form| form.replace("SECRET", &self.secret()));
                 json!([{"name": "p", "params": {"pin": self.secret(), "deep": {"a": texts},
-                    "bios-settings": {"AdminPassword": self.secret(), "SysPwd": self.secret(), "BootMode": "Uefi"}}}])
+                    "bios-settings": {"AdminPassword": self.secret(), "SysPwd": self.secret(), "BootMode": "Uefi",
+                        "AdminPass": MARK, "Security": {"SysPwd": MARK}}}},
+                    {"name": "text", "params": {"bios-settings": format!("AdminPass={MARK}")}}])
             }
             ObjectKind::Template => {
                 json!([{"name": "t", "contents": format!("a\n{}\nb\n", self.text())}])
@@ -103,9 +106,11 @@ impl Generator {
             }
             ObjectKind::PowerDriver => {
                 let url = format!("{NOWHERE}/{{id}}?token={}", self.secret());
-                let keyed = format!("{NOWHERE}/{{id}}/with/key/0123456789-{}", self.secret());
-                json!([{"name": "plugs", "protocol": "hook", "on_url": keyed, "off_url": url, "query_url": url,
-                    "secret": self.secret()}, {"name": "lab", "protocol": "wol"}])
+                let keyed = format!("{NOWHERE}/{{id}}/with/key/{MARK}");
+                let query_url = format!("{NOWHERE}?id={{id}}&k={MARK}");
+                json!([{"name": "plugs", "protocol": "hook", "on_url": keyed, "off_url": url, "query_url": query_url,
+                    "secret": self.secret()}, {"name": "lab", "protocol": "wol"},
+                    {"name": "pve", "protocol": "proxmox", "url": format!("{NOWHERE}/{MARK}"), "user": "a@pve!b", "secret": MARK}])
             }
             ObjectKind::Machine => json!([
                 {"name": "m1", "macs": ["52:54:00:00:01:01"], "labels": {"rack": "r1"}, "profiles": ["p"],
@@ -243,9 +248,11 @@ fn a_partial_object_removes_no_field() {
     assert_eq!(apply_unchanged(&user, "", "parts.yaml", "parts").len(), 2);
 }
 
-/// The URLs of webhooks, a header and a param.
-fn site_with_credentials() -> [Value; 3] {
+/// The URLs of webhooks and a driver, a header and a param.
+fn site_with_credentials() -> [Value; 4] {
+    let url = format!("{NOWHERE}/{MARK}/{{id}}");
     [
+        json!({"kind": "driver", "name": "plugs", "protocol": "hook", "on_url": url, "off_url": url, "query_url": url}),
         json!({"kind": "webhook", "name": "chat", "url": format!("{NOWHERE}/hooks/{MARK}"), "format": "slack",
             "secret": MARK, "events": ["alert.minority"]}),
         json!({"kind": "webhook", "name": "ci", "url": format!("{NOWHERE}/muster"), "secret": MARK,

@@ -172,7 +172,7 @@ fn maas_moves() {
 fn the_hooks_and_vms_of_maas_get_power_drivers() {
     // No node calls these: the name resolves to loopback, which the guard refuses.
     let hook = |host: &str| {
-        json!({"power_on_uri": format!("http://{host}:9/3/on?token=hush-7"), "power_off_uri": format!("http://{host}:9/3/off"),
+        json!({"power_on_uri": format!("http://{host}:9/3/on?token=hush-7"), "power_off_uri": format!("http://{host}:9/hush-6/off"),
             "power_query_uri": format!("http://{host}:9/3"), "power_on_regex": r"status.*\:.*running", "power_token": "hush-8"})
     };
     let vm = |id: &str| {

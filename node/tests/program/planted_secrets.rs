@@ -120,6 +120,10 @@ fn no_output_has_a_planted_secret() {
     search(line, &user.check(line, 1, ""));
     user.done(&format!("revert profile p --to {}", first["revision"]));
     assert_eq!(profile()["params"], first["params"]);
+    let settings = format!("--param bios-settings=AdminPassword:{MARK}");
+    user.done(&format!("run ask m1 {settings}"));
+    user.done("machines offer m2 --pool ci");
+    user.done(&format!("machines claim --pool ci --holder db {settings}"));
     apply(&user, &[json!({"kind": "profile", "name": LAST})]);
 
     for line in [
@@ -143,6 +147,12 @@ fn no_output_has_a_planted_secret() {
     for (name, receiver) in receivers {
         search(name, &receiver.join().unwrap());
     }
+    // Only a bundle takes this for a password.
+    let ambiguous = format!("http://ana:123/{MARK}@host");
+    apply(
+        &user,
+        &[json!({"kind": "profile", "name": "port", "description": ambiguous})],
+    );
     user.done("support bundle bundle.tar.gz");
     search(
         "bundle",

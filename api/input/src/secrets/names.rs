@@ -43,12 +43,18 @@ pub fn is_password_setting(name: &str, value: &Value) -> bool {
     let is_choice = text.is_empty()
         || text.parse::<u8>().is_ok()
         || CHOICES.split(' ').any(|choice| choice == text);
-    (is_bios_password(name) || name.ends_with("Pass")) && !is_choice
+    is_password_name(name) && !is_choice
 }
 
 /// The same for settings that were stored as one text.
 pub(super) fn has_password_setting(text: &str) -> bool {
-    text.contains([':', '=']) && is_bios_password(text)
+    let mut words = text.split(|sign: char| !sign.is_alphanumeric());
+    text.contains([':', '=']) && words.any(is_password_name)
+}
+
+/// `bios apply` does not refuse a name that only ends in `Pass`, because it may be that of another setting.
+fn is_password_name(name: &str) -> bool {
+    is_bios_password(name) || name.ends_with("Pass")
 }
 
 /// Whether an importer makes a secure param of a variable with this name.

@@ -1,9 +1,11 @@
 //! Removes secrets from the data of a support bundle. Beyond what an export hides, it goes by the names of fields
 //! and by how values look, and removes too much rather than too little.
 
+use muster_model::ObjectKind;
 use serde_json::Value;
 
 use super::names::may_be_secret;
+use crate::merge::Fields;
 
 /// What replaces a secret.
 const SCRUBBED: &str = "<scrubbed>";
@@ -31,6 +33,7 @@ pub fn value(value: &Value) -> Value {
         Value::Object(fields) => fields
             .iter()
             .map(|(name, it)| {
+                let subject = super::subject(name, fields.get("name"));
                 let kept = match it {
                     Value::Null | Value::Bool(_) => it.clone(),
                     Value::String(it) if HIDDEN.contains(&it.as_str()) => it.as_str().into(),
@@ -42,19 +45,13 @@ pub fn value(value: &Value) -> Value {
                     {
                         SCRUBBED.into()
                     }
-                    _ if name == muster_model::BIOS_PARAM => {
+                    _ if subject == muster_model::BIOS_PARAM => {
                         let mut settings = it.clone();
-                        super::hide_inside(name, &mut settings);
+                        super::hide_inside(subject, &mut settings);
                         self::value(&settings)
                     }
-                    _ if may_be_secret(super::subject(name, fields.get("name"))) => SCRUBBED.into(),
-                    // Many receivers of webhooks have their key in the path.
-                    Value::String(url)
-                        if name == "url" && fields.contains_key("events")
-                            || name.ends_with("_url") && fields.contains_key("query_url") =>
-                    {
-                        without_path(url).into()
-                    }
+                    _ if may_be_secret(subject) => SCRUBBED.into(),
+                    Value::String(url) if is_called_url(name, fields) => without_path(url).into(),
                     it => self::value(it),
                 };
                 (name.clone(), kept)
@@ -62,6 +59,14 @@ pub fn value(value: &Value) -> Value {
             .collect(),
         Value::Null | Value::Bool(_) | Value::Number(_) => value.clone(),
     }
+}
+
+/// Whether a field is a URL of a webhook or a power driver. Many receivers have their key in the path.
+fn is_called_url(name: &str, fields: &Fields) -> bool {
+    let is_url_of = |kind| super::called_urls(kind).contains(&name);
+    let is_of_hook = name != "url";
+    (is_url_of(ObjectKind::Webhook) && fields.contains_key("events"))
+        || (is_url_of(ObjectKind::PowerDriver) && (is_of_hook || fields.contains_key("protocol")))
 }
 
 fn without_path(url: &str) -> String {
@@ -139,14 +144,18 @@ fn prefixes(line: &str) -> String {
     }
 }
 
-/// Removes `user:password` from URLs.
+/// Removes `user:password` from URLs, also if it could be a host with a port and a path, as in `ana:123/x@host`.
 fn users_in_urls(line: &str) -> String {
     let mut parts = line.split("://");
     let mut kept = parts.next().unwrap_or_default().to_owned();
     for part in parts {
         kept.push_str("://");
+        let has_colon = part
+            .split('/')
+            .next()
+            .is_some_and(|start| start.contains(':'));
         let end = part
-            .find(|c| c == '/' || !(inside(c) || "<>".contains(c)))
+            .find(|c| (c == '/' && !has_colon) || !(inside(c) || "<>".contains(c)))
             .unwrap_or(part.len());
         let (host, rest) = part.split_at_checked(end).unwrap_or((part, ""));
         match host.rsplit_once('@') {

@@ -129,13 +129,10 @@ pub fn split_chat_url(url: &str) -> Option<(&str, &str)> {
     url.split_at_checked(CHAT_PREFIXES.iter().find_map(end)?)
 }
 
-/// Whether a part of the path is long enough to be a key, as in the hooks of Home Assistant and IFTTT.
-pub fn may_have_token_in_path(url: &str) -> bool {
-    let (without_query, _) = split_before(url, |sign| sign == '?');
-    without_query
-        .split('/')
-        .skip(3)
-        .any(|part| part.len() >= TOKEN_LENGTH_MIN)
+/// Whether a URL names only a server. Anything after that may be a key, as in the hooks of Home Assistant and IFTTT.
+pub fn is_only_server(url: &str) -> bool {
+    url.split_once("://")
+        .is_some_and(|(_, rest)| !rest.trim_end_matches('/').contains(['/', '\\', '?', '#']))
 }
 
 /// `url` has no scheme.

@@ -50,22 +50,21 @@ fn bios_passwords(state: &State, object: &Object) -> Vec<String> {
             .params()
             .and_then(|params| params.plain.get(BIOS_PARAM)),
     };
-    if hidden_in(settings).next().is_some() {
-        return vec![format!(
-            "{BIOS_PARAM}: has a password, so `bios apply` refuses it; remove the password, or move it into a secure param"
-        )];
-    }
-    let with_password = settings.filter(|settings| {
-        let mut shown = (*settings).clone();
+    let has_plain_password = settings.is_some_and(|settings| {
+        let mut shown = settings.clone();
         secrets::hide_inside(BIOS_PARAM, &mut shown);
-        shown != **settings && !state.is_secure(BIOS_PARAM)
+        shown != *settings && !state.is_secure(BIOS_PARAM)
     });
-    let warning = |_| {
-        format!(
-            "{BIOS_PARAM}: a password in it is stored unencrypted, and Muster sets no BIOS passwords; remove it, or move it into a secure param"
-        )
+    let what = if has_plain_password {
+        "a password in it is stored unencrypted"
+    } else if hidden_in(settings).next().is_some() {
+        "has a password, so `bios apply` refuses it"
+    } else {
+        return Vec::new();
     };
-    with_password.map(warning).into_iter().collect()
+    vec![format!(
+        "{BIOS_PARAM}: {what}; remove the password, or move it into a secure param"
+    )]
 }
 
 /// Rules that look at one object. To add a rule, add it here: then both writes and the doctor report what it

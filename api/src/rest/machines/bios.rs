@@ -5,9 +5,10 @@ use std::collections::BTreeSet;
 use axum::Json;
 use axum::extract::State;
 use muster_bmc_service::readings::hardware::REQUEST_WAIT;
+use muster_input::secrets::names::is_password_setting;
 use muster_storage::access::{Rights, Target, Verb};
 use muster_storage::command::PowerCommand;
-use muster_storage::model::{BIOS_PARAM, BiosSettings, BmcChange, BmcProblem, Machine};
+use muster_storage::model::{BIOS_PARAM, BiosSettings, BmcChange, BmcProblem, HIDDEN, Machine};
 use muster_types::cluster::Nothing;
 use muster_types::power::{self as api, Bios, BiosSetting, Power};
 use muster_types::{Code, Problem};
@@ -62,7 +63,11 @@ async fn show(
         BiosSetting {
             name: name.clone(),
             value: value.cloned().unwrap_or_default(),
-            wanted: wanted.cloned().unwrap_or_default(),
+            wanted: match wanted {
+                // It comes from a param, which this user may not be allowed to read.
+                Some(password) if is_password_setting(name, password) => HIDDEN.into(),
+                other => other.cloned().unwrap_or_default(),
+            },
             pending: pending.get(name).cloned(),
             differs: wanted.is_some() && (wanted != value || pending.contains_key(name)),
         }

@@ -2,7 +2,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use muster_input::secrets::hidden_text;
 use muster_model::{HIDDEN, Object, ObjectKind};
 use serde_json::{Map, Value, json};
 
@@ -85,12 +84,13 @@ fn take_secrets(fields: &mut Map<String, Value>, secure: &BTreeSet<String>) -> M
     secrets
 }
 
-/// The same for the secret of a power driver, and its URLs that have a token in them.
+/// The same for the secret of a power driver, and the URLs that an export hides.
 fn take_driver_secrets(fields: &mut Map<String, Value>) -> Map<String, Value> {
-    let has_token = |value: &Value| value.as_str().is_some_and(|text| hidden_text(text) != text);
+    let mut exported = fields.clone();
+    muster_input::secrets::hide(ObjectKind::PowerDriver, &mut exported);
     fields
         .iter_mut()
-        .filter(|(name, value)| *name == "secret" || has_token(value))
+        .filter(|(name, value)| *name == "secret" || exported.get(name.as_str()) != Some(&**value))
         .map(|(name, value)| (name.clone(), std::mem::replace(value, HIDDEN.into())))
         .collect()
 }

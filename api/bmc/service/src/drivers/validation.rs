@@ -12,7 +12,8 @@ pub fn validate(object: &Object) -> Result<(), Problem> {
         return Ok(());
     };
     let wrong = |field: &'static str| move |why: String| Problem::invalid(field, why);
-    for (field, url) in driver.urls() {
+    // A URL that is hidden as a whole is reported with the other missing secrets.
+    for (field, url) in driver.urls().filter(|(_, url)| *url != HIDDEN) {
         check_url(driver, url).map_err(wrong(field))?;
     }
     for (field, text) in [
