@@ -14,7 +14,8 @@ use serde_json::{Value, json};
 use crate::doctor::unpacked;
 use crate::export::{Generator, MARK, apply, printed};
 use crate::older_node::request;
-use crate::process::workstation::Workstation;
+use crate::process::said;
+use crate::process::workstation::{Workstation, until};
 use crate::site_files::logged_in;
 
 /// The address of the receivers. Webhooks are not called on loopback.
@@ -159,4 +160,36 @@ fn no_output_has_a_planted_secret() {
         &format!("{:?}", unpacked(&user.path("bundle.tar.gz"))),
     );
     user.done("audit verify");
+}
+
+#[test]
+fn a_bios_password_that_a_machine_reads_is_in_the_audit_log() {
+    let (user, site) = logged_in();
+    apply(
+        &user,
+        &[
+            json!({"kind": "profile", "name": "global", "params": {"bios-settings": {"SysPwd": MARK}}}),
+            json!({"kind": "bootenv", "name": "live", "kernel": "vmlinuz", "kernel_args": "at={{ machine.url }}/t/{{ machine.token }}"}),
+        ],
+    );
+    user.done("machines boot a-1 --bootenv live");
+    let fetch = |url: &str| {
+        said(
+            &user
+                .program("curl")
+                .args(["-sfm", "30", url])
+                .output()
+                .unwrap(),
+        )
+    };
+    let port = &site.record["boot_port"];
+    let script = fetch(&format!(
+        "http://127.0.0.1:{port}/boot.ipxe?mac=52:54:00:00:00:01"
+    ));
+    let base = script.split(' ').find_map(|word| word.strip_prefix("at="));
+    assert!(fetch(&format!("{}/params.json", base.unwrap())).contains(MARK));
+    until("the entry of the password", || {
+        user.done("audit list --kind secret --key a-1 -o json")
+            .contains("bios-settings")
+    });
 }

@@ -118,6 +118,9 @@ impl Tree {
                 let text = metadata::text(state, machine, &params, path, client.address)?;
                 let given = params.keys().filter(|it| has_all || *it == ssh_keys::PARAM);
                 let mut secrets = Vec::from_iter(given.filter(|it| state.is_secure(it)).cloned());
+                if has_all && has_decrypted_bios_password(state, machine, &params) {
+                    secrets.push(BIOS_PARAM.to_owned());
+                }
                 if metadata::user_data(state, machine, &params)
                     .is_some_and(|data| metadata::shows_user_data(path, data))
                 {
@@ -161,6 +164,18 @@ impl Tree {
             Some((found, provenance))
         })
     }
+}
+
+fn has_decrypted_bios_password(
+    state: &State,
+    machine: &Machine,
+    params: &Map<String, Value>,
+) -> bool {
+    params.get(BIOS_PARAM).is_some_and(|given| {
+        let stored = state.params(Some(machine));
+        let settings = stored.get(BIOS_PARAM).and_then(|found| found.value.plain());
+        bios_passwords::hidden_in(settings).any(|setting| given.get(setting).is_some())
+    })
 }
 
 fn withhold(params: &mut Map<String, Value>, secret: &str) {
