@@ -133,7 +133,7 @@ check_certificate() { [[ $(openssl x509 -noout -subject -in "$1") = *Example ]];
 # check_apt_sources FOLDER: real apt finds only the flat repository in the system in this folder.
 check_apt_sources() {
     apt-get -o "Dir=$PWD/$1" indextargets --no-release-info --format '$(REPO_URI)' | sort -u >said
-    [ "$(<said)" = https://tools.example.net/deb/./ ]
+    [ "$(<said)" = https://tools.example.net/deb/ ]
     has_lines "$1/etc/apt/keyrings/muster-flat.asc" "Comment: it's \$(odd" %end
     check_certificate "$1/usr/local/share/ca-certificates/muster-1.crt"
 }
