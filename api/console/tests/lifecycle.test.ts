@@ -38,7 +38,7 @@ test('a machine keeps its OS after a cancelled reinstall', () => {
 test.each([
   ['is:maintenance', { status: 'maintenance', bootenv: 'hold' }],
   ['is:erasing', { status: 'erasing', run: { phase: 'running' } }],
-  ['is:working', { status: 'installed', run: { phase: 'running' } }],
+  ['is:working', { status: 'installed', status_flag: 'working' }],
   ['is:unknown', { status: 'of a later version' }],
   ['is:ordered', { status: 'pending' }],
   ['is:failed', { status: 'failed', run: { phase: 'running' } }],
@@ -88,8 +88,10 @@ test('a node of 0.6.0 is asked for all that it knows', async () => {
 });
 
 test('a job or a boot never replaces the status that the node gives', () => {
-  expect(statesOf(machine({ status: 'installed', run: { phase: 'failed' } }))).toEqual(['installed', 'stuck']);
-  expect(statesOf(machine({ status: 'netboot', bootenv: 'hold' }))).toEqual(['netboot', 'held']);
+  expect(statesOf(machine({ status: 'installed', status_flag: 'stuck' }))).toEqual(['installed', 'stuck']);
+  expect(statesOf(machine({ status: 'netboot', status_flag: 'waiting' }))).toEqual(['netboot', 'held']);
+  expect(statesOf(machine({ status: 'netboot', bootenv: 'hold', run: { phase: 'failed' } }))).toEqual(['netboot']);
+  expect(statesOf(machine({ status: 'netboot', status_flag: 'of a later version' }))).toEqual(['netboot']);
   expect(statesOf(machine({ status: 'erased', install: { phase: 'installed' } }))).toEqual(['erased']);
 });
 

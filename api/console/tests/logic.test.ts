@@ -13,7 +13,7 @@ import { laneOf } from '../src/pages/lane';
 import { labelsOf } from '../src/change/labels';
 import { filtered } from '../src/site/filter';
 import { factsOf, portsOf, type Hardware } from '../src/site/hardware';
-import { stateOf, type Machine, type Step } from '../src/site/machine';
+import { mayChangeFlag, type Machine, type Step } from '../src/site/machine';
 import { powerChange, powerOf, type Power } from '../src/site/power';
 import { allows } from '../src/site/rights';
 import { command, withInput } from '../src/site/words';
@@ -71,10 +71,12 @@ test('labels are read from lines, side by side and in quotes', () => {
   expect(() => labelsOf('rack')).toThrow('neither');
 });
 
-test('a stall before a new order does not make the machine late', () => {
-  const steps = [step('script', 1), step('stalled', 900)];
-  const ordered = (secs: number) => machine('m', { steps, install: { phase: 'armed', ordered_at: at(secs) } });
-  expect([stateOf(ordered(0)), stateOf(ordered(1000))]).toEqual(['late', 'pending']);
+test('the flag is read again after a stall and after the step that ends it', () => {
+  const [stall, file] = [step('stalled', 900), step('file', 901)];
+  expect(mayChangeFlag(machine('m', {}), stall)).toBe(true);
+  expect(mayChangeFlag(machine('m', { steps: [stall] }), file)).toBe(true);
+  expect(mayChangeFlag(machine('m', { status_flag: 'late' }), file)).toBe(true);
+  expect(mayChangeFlag(machine('m', { steps: [step('kernel', 1)] }), file)).toBe(false);
 });
 
 test('a lane has the last attempt of an install, and not the boot from the disk after it', () => {

@@ -62,16 +62,16 @@ test('an open line shows no raw event', () => {
 });
 
 test('a rack that does not boot is one line that names it', () => {
-  const machine = (name: string, rack: string, fact: string) =>
+  const machine = (name: string, rack: string, status_flag?: string) =>
     ({
       name,
       uuid: name,
       bootenv: 'live',
       labels: { hall: 'a', rack },
-      steps: [{ fact, at: '2026-01-01T00:00:00Z' }],
+      status_flag,
     }) as unknown as Machine;
-  const rack = ['a', 'b', 'c'].map((it) => machine(it, 'r4', 'stalled'));
-  const other = machine('d', 'r5', 'kernel');
+  const rack = ['a', 'b', 'c'].map((it) => machine(it, 'r4', 'late'));
+  const other = machine('d', 'r5');
   expect(titles([], [...rack, other])).toEqual(['3 machines of `rack=r4` stopped in the middle of a boot']);
   expect(titles([], [other])).toEqual([]);
 });

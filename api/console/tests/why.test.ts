@@ -1,6 +1,6 @@
 import { expect, test, vi } from 'vitest';
 import { filtered } from '../src/site/filter';
-import { detailOf, stateOf, type Machine, type Run, type Step } from '../src/site/machine';
+import { detailOf, isHeld, stateOf, type Machine, type Step } from '../src/site/machine';
 import { Runs, type ReadJob } from '../src/site/runs';
 import { causesOf, type Card, type Plan } from '../src/site/why';
 
@@ -73,11 +73,11 @@ test('silence is foreseen only if no subnet would answer', () => {
 
 test('a held machine says why', () => {
   const held = ordered(step('script', 5, 'hold'));
-  expect([stateOf(held), stateOf(machine({ bootenv: 'hold' }))]).toEqual(['held', 'held']);
+  expect([isHeld(held), isHeld(machine({ bootenv: 'hold' }))]).toEqual([true, true]);
   expect(told(held, [], { target: 'hold', reason: 'no medium' })).toEqual(['no medium']);
   const tooLong: Plan = { target: 'install', kernel_args_held_by: { grub: 'too long' } };
   expect([told(held, [], tooLong), told(ordered(), [], tooLong)]).toEqual([['too long'], []]);
-  expect(stateOf(ordered(step('script', 5, 'hold'), step('script', 15, 'debian')))).toBe('pending');
+  expect(isHeld(ordered(step('script', 5, 'hold'), step('script', 15, 'debian')))).toBe(false);
 });
 
 test('the code of a reason chooses the remedy, and its text does not', () => {
@@ -98,7 +98,7 @@ test('an address from the router is no boot, and a script with a reason is a wai
   const address = { ...step('bound', 9), proxy: true };
   expect(detailOf(ordered(address)).text).toBe('');
   expect(detailOf(ordered({ ...step('offered', 8), proxy: true }, address)).text).toBe('last step: address');
-  expect(stateOf(ordered({ ...step('script', 5, 'debian'), why: 'a template fails' }, address))).toBe('held');
+  expect(isHeld(ordered({ ...step('script', 5, 'debian'), why: 'a template fails' }, address))).toBe(true);
 });
 
 test('only an install that has succeeded gives a machine its OS', () => {
@@ -107,14 +107,18 @@ test('only an install that has succeeded gives a machine its OS', () => {
 });
 
 test('a filter names a state by its word or by its key', () => {
-  const all = [ordered(), machine({ bootenv: 'hold' }), machine()];
+  const all = [ordered(), machine({ status_flag: 'waiting' }), machine()];
   const found = ['is:pending', 'is:ordered', 'is:waiting', 'is:held'].map((text) => filtered(all, text).map(stateOf));
   expect(found).toEqual([['pending'], ['pending'], ['held'], ['held']]);
 });
 
 test('the title of a cause has the word of the state', () => {
   const plan: Plan = { target: 'hold', reason: 'no medium' };
-  const all = [machine({ bootenv: 'live', available: false }), ordered(step('script', 5, 'hold')), ordered()];
+  const all = [
+    machine({ bootenv: 'live', status_flag: 'broken' }),
+    { ...ordered(), status_flag: 'waiting' },
+    ordered(),
+  ];
   expect(all.map((it) => [stateOf(it), causesOf(it, [], plan, START)[0]?.title])).toEqual([
     ['broken', 'It is broken'],
     ['held', 'It is waiting'],
@@ -123,11 +127,11 @@ test('the title of a cause has the word of the state', () => {
 });
 
 test('a machine in a job is not idle', () => {
-  const inJob = (phase: Run['phase']) => machine({ run: { job: 7, name: 'burn-in', phase } });
-  const all = (['running', 'failed', 'interrupted', 'asking', 'later'] as const).map(inJob);
-  expect(all.map(stateOf)).toEqual(['working', 'stuck', 'stuck', 'asking', 'queued']);
-  expect(detailOf(inJob('failed')).text).toBe('failed in job 7, burn-in');
-  expect([filtered(all, 'is:idle').length, filtered(all, 'is:stuck').length]).toEqual([0, 2]);
+  const all = ['working', 'stuck', 'asking', 'queued'].map((status_flag) => machine({ status_flag }));
+  const stuck = (run?: object) => detailOf(machine({ status_flag: 'stuck', run })).text;
+  expect(stuck({ job: 7, name: 'burn-in', phase: 'failed' })).toBe('failed in job 7, burn-in');
+  expect(stuck()).toBe('stopped in a job');
+  expect([filtered(all, 'is:idle').length, filtered(all, 'is:stuck').length]).toEqual([0, 1]);
 });
 
 test('the machines of a job are read once, and an answer does not undo a later event', async () => {

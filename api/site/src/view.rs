@@ -12,6 +12,7 @@ mod jobs;
 mod lifecycle;
 mod nodes;
 mod placed;
+mod status_flag;
 
 pub use claims::{pool_usage, pooled};
 pub use hardware::{discovered, inventory, power};
@@ -21,6 +22,7 @@ pub use jobs::{check_fetch, job, job_machine, shown_phase, skipped_machine};
 pub use lifecycle::{lifecycle, lifecycle_field, overwritten, reported_reason, spared};
 pub use nodes::{node_status, nodes};
 pub use placed::{placed, placement};
+pub use status_flag::{FLAG_SOURCES, status_flag};
 
 use std::sync::Arc;
 

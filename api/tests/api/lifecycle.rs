@@ -1,5 +1,7 @@
 //! The status of machines, the plan of an install, and maintenance.
 
+mod flags;
+
 use muster_storage::model::Status;
 use muster_types::lifecycle::asks_for;
 use serde_json::{Value, json};

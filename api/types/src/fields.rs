@@ -71,6 +71,12 @@ pub const STATUS: &str = "status";
 /// Why it has that status.
 pub const STATUS_REASON: &str = "status_reason";
 
+/// What its status does not say about its boot or job.
+pub const STATUS_FLAG: &str = "status_flag";
+
+/// The steps of its boots, as permissions name them.
+pub const TIMELINE: &str = "timeline";
+
 /// What is on its OS disk.
 pub const DISK: &str = "disk";
 
@@ -82,7 +88,7 @@ pub const RETIRED: &str = "retired";
 
 /// Fields of a machine that follow from its leases, its install and what it reports. Answers have them only on request,
 /// so that they neither change an ETag nor get into a file.
-pub const DERIVED: [(&str, &str); 15] = [
+pub const DERIVED: [(&str, &str); 16] = [
     (
         "address",
         "The address that its name stands for: a leased one, or else a reserved one",
@@ -116,6 +122,10 @@ pub const DERIVED: [(&str, &str); 15] = [
     ),
     (STATUS, "Where it stands. Later versions may add values"),
     (STATUS_REASON, "Why it has its status, for people"),
+    (
+        STATUS_FLAG,
+        "What its status does not say about its boot or job. Later versions may add values",
+    ),
     (DISK, "What is on its OS disk"),
     (MAINTENANCE, "Set while it is in maintenance"),
     (RETIRED, "Set if it is retired"),

@@ -88,6 +88,14 @@ words! {
     }
 }
 
+words! {
+    /// What the status of a machine does not say about its boot or job.
+    pub enum StatusFlag {
+        Stuck = "stuck", Suspended = "suspended", Late = "late", Asking = "asking", Waiting = "waiting",
+        Working = "working", Queued = "queued", Broken = "broken",
+    }
+}
+
 answers! {
     /// What is on the OS disk of a machine.
     pub struct DiskState {

@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 use crate::cluster::Node;
 use crate::fields::DERIVED;
 use crate::leases::Lease;
-use crate::lifecycle::{DiskState, ServiceNote};
+use crate::lifecycle::{DiskState, ServiceNote, StatusFlag};
 use crate::machines::Phase;
 use crate::objects::{
     InContent, OfArtifact, OfCertificate, OfMachine, OfMedium, OfUser, Stored, Usable,
@@ -64,6 +64,7 @@ pub fn searchable(resource: Resource) -> Value {
         let of_lifecycle = [
             json!({"type": "string", "enum": MachineStatus::ALL.map(MachineStatus::word), "examples": ["installed"]}),
             json!({"type": "string", "examples": ["debian, attempt 1 of 3"]}),
+            StatusFlag::json_schema(generator).to_value(),
             DiskState::json_schema(generator).to_value(),
             ServiceNote::json_schema(generator).to_value(),
             ServiceNote::json_schema(generator).to_value(),

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use muster_client::{Call, Error as ClientError};
 use muster_model::state::MachineStatus;
 use muster_types::health::MachineHealth;
-use muster_types::lifecycle::{DiskContents, DiskState};
+use muster_types::lifecycle::{DiskContents, DiskState, StatusFlag};
 use muster_types::machines::{Install, Lock, Phase};
 use muster_types::objects::{GET_OBJECT, SEARCH};
 use muster_types::power::Power;
@@ -21,7 +21,7 @@ use crate::{Context, Error};
 const FIELDS: &str = "name,uuid,macs,labels,bootenv,available,address,addresses6,last_seen,install,locked,in_use,power,health";
 
 /// The fields that nodes of 0.6.0 lack.
-const STATUS_FIELDS: &str = "status,status_reason,disk";
+const STATUS_FIELDS: &str = "status,status_reason,status_flag,disk";
 
 /// How many machines one search names.
 pub const KEYS_PER_SEARCH: usize = 50;
@@ -46,6 +46,7 @@ pub struct Overview {
     pub health: Option<MachineHealth>,
     status: Option<String>,
     status_reason: Option<String>,
+    status_flag: Option<StatusFlag>,
     pub disk: Option<DiskState>,
 }
 
@@ -67,10 +68,26 @@ impl Overview {
     }
 
     pub fn status_with_reason(&self) -> String {
-        self.reason().map_or_else(
-            || self.status(),
-            |reason| format!("{} ({reason})", self.status()),
-        )
+        let reasons: Vec<&str> = self.reason().into_iter().chain(self.obstacle()).collect();
+        if reasons.is_empty() {
+            return self.status();
+        }
+        format!("{} ({})", self.status(), reasons.join("; "))
+    }
+
+    /// What holds up its boot or its job. The other flags repeat its reason, its problems or its use.
+    fn obstacle(&self) -> Option<&str> {
+        match self.status_flag.as_ref()? {
+            StatusFlag::Stuck => Some("stuck at a job step"),
+            StatusFlag::Late => Some("late: its boot has stalled"),
+            StatusFlag::Asking => Some("asking for approval"),
+            StatusFlag::Waiting => Some("waiting to boot"),
+            StatusFlag::Other(word) => Some(word),
+            StatusFlag::Suspended
+            | StatusFlag::Working
+            | StatusFlag::Queued
+            | StatusFlag::Broken => None,
+        }
     }
 
     fn is(&self, status: MachineStatus) -> bool {
@@ -136,6 +153,7 @@ impl Overview {
             || self.is(MachineStatus::Netboot);
         let notes = [
             self.reason().filter(|_| needs_reason),
+            self.obstacle(),
             self.locked.as_ref().map(|_| "locked"),
             (self.available == Some(false)).then_some("invalid"),
         ];

@@ -11,13 +11,21 @@ export interface ServiceNote {
 export type Lifecycle = {
   status?: string;
   status_reason?: string;
+  status_flag?: string | null;
   disk?: { contents: string; bootenv?: string | null; since?: string | null };
   maintenance?: ServiceNote | null;
   retired?: ServiceNote | null;
 };
 
-export function lifecycleOf({ status, status_reason, disk, maintenance, retired }: Lifecycle = {}): Lifecycle {
-  return { status, status_reason, disk, maintenance, retired };
+export function lifecycleOf({
+  status,
+  status_reason,
+  status_flag,
+  disk,
+  maintenance,
+  retired,
+}: Lifecycle = {}): Lifecycle {
+  return { status, status_reason, status_flag, disk, maintenance, retired };
 }
 
 export const LIFECYCLE_FIELDS = Object.keys(lifecycleOf());

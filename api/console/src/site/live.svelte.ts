@@ -8,7 +8,7 @@ import { pause, problemOf, readAll } from '../api/request';
 import type { Schema } from '../api/types';
 import { watch } from '../api/watch';
 import { LIFECYCLE_FIELDS, lifecycleOf, type Lifecycle } from './lifecycle';
-import { FIELDS, isBound6, isForeignLease, withStep, type Machine, type Step } from './machine';
+import { FIELDS, isBound6, isForeignLease, mayChangeFlag, withStep, type Machine, type Step } from './machine';
 import { Runs, type ReadJob } from './runs';
 import { session } from './session.svelte';
 import { named } from './words';
@@ -142,8 +142,9 @@ class Live {
     } else if (CHANGES_ALL.includes(kind)) this.#areAllDoubtful = true;
     if (kind === 'job' || kind === 'run') this.#changed.add(`job ${String(object.job ?? object.id)}`);
     if (known) this.#changed.add(uuid);
-    const tellsTooLittle = kind === 'step' ? changesMachine(object as Step) : CHANGES_STATUS.includes(kind);
-    if (known && tellsTooLittle) this.#doubtful.add(known.name);
+    const tellsTooLittle =
+      known && (kind === 'step' ? changesMachine(known, object as Step) : CHANGES_STATUS.includes(kind));
+    if (tellsTooLittle) this.#doubtful.add(known.name);
     this.#note(kind);
   }
 
@@ -197,7 +198,8 @@ class Live {
 }
 
 /** An installer's kernel changes the disk. In proxy mode and with IPv6, no lease tells the address. */
-const changesMachine = (step: Step) => step.fact === 'kernel' || isForeignLease(step) || isBound6(step);
+const changesMachine = (machine: Machine, step: Step) =>
+  step.fact === 'kernel' || isForeignLease(step) || isBound6(step) || mayChangeFlag(machine, step);
 
 function search(where?: string, fields: readonly string[] = [...FIELDS, 'power', 'claim', 'in_use']) {
   const chosen = [...fields, ...(session.may('read', 'leases') ? ['address', 'addresses6'] : [])];

@@ -1,4 +1,4 @@
-// What the lists know of a machine, and how its status is shown. Nodes decide the status, and nothing here replaces it.
+// What the lists know of a machine, and how its status is shown. Nodes decide the status and its flag.
 
 import type { Schema } from '../api/types';
 import type { Lifecycle } from './lifecycle';
@@ -69,11 +69,8 @@ const ALIASES = new Map<string, State>([
   ['ordered', 'pending'],
 ]);
 
-/** The state that a filter names. */
+/** The state that a filter or a node names. */
 export const stateNamed = (name: string) => (isState(name) ? name : ALIASES.get(name));
-
-/** The statuses that say more than that a machine is in a job. */
-const UNDER_WAY: State[] = ['pending', 'installing', 'preparing', 'releasing', 'erasing'];
 
 /** Stands in for the status if the node is older, or the role may not read it. */
 const OF_INSTALLS: Record<string, State> = {
@@ -82,19 +79,6 @@ const OF_INSTALLS: Record<string, State> = {
   installed: 'installed',
   unconfirmed: 'installed',
   failed: 'failed',
-};
-
-/** What the phase in a job makes of a machine. */
-const OF_RUNS: Partial<Record<Run['phase'], State>> = {
-  failed: 'stuck',
-  interrupted: 'stuck',
-  asking: 'asking',
-  ready: 'working',
-  running: 'working',
-  waiting: 'working',
-  paused: 'queued',
-  queued: 'queued',
-  later: 'queued',
 };
 
 const STEP_WORDS: Record<Step['fact'], string> = {
@@ -165,7 +149,7 @@ export function isHeld(machine: Machine): boolean {
 export function usesOf({ in_use, claim, run }: Machine): string[] {
   const uses = in_use ?? [];
   // The pool comes first, and the job last.
-  return uses.slice(claim?.phase === 'free' ? 1 : 0, run && OF_RUNS[run.phase] ? -1 : undefined);
+  return uses.slice(claim?.phase === 'free' ? 1 : 0, run ? -1 : undefined);
 }
 
 /** A newer node may know more statuses. Its reason is shown all the same. */
@@ -175,19 +159,12 @@ export function statusOf({ status, install }: Machine): State {
 }
 
 /** What nodes report about the boot or the job of a machine, if its status does not say it. */
-export function flagOf(machine: Machine): State | undefined {
-  const { install, available, run } = machine;
-  const status = statusOf(machine);
-  const inJob = run && OF_RUNS[run.phase];
-  if (status === 'maintenance' || status === 'retired') return undefined;
-  if (inJob === 'stuck') return status === 'failed' ? undefined : inJob;
-  if (install?.suspended) return 'suspended';
-  if (isAwaited(machine) && stepsOf(machine).at(-1)?.fact === 'stalled') return 'late';
-  if (status === 'failed' && !inJob) return undefined;
-  if (inJob === 'asking') return inJob;
-  if (isHeld(machine)) return 'held';
-  if (UNDER_WAY.includes(status)) return undefined;
-  return inJob ?? (available === false ? 'broken' : undefined);
+export const flagOf = ({ status_flag }: Machine) => stateNamed(status_flag ?? '');
+
+/** Whether a new step can set or clear the flag. An earlier step may have set one that has not been read yet. */
+export function mayChangeFlag({ status_flag, steps = [] }: Machine, step: Step): boolean {
+  const isTrouble = (seen: Step) => seen.fact === 'stalled' || isWait(seen);
+  return Boolean(status_flag) || step.fact === 'script' || [...steps, step].some(isTrouble);
 }
 
 /** What decides how much attention a machine needs. */
@@ -220,10 +197,11 @@ export function detailOf(machine: Machine): { text: string; since?: string | nul
   const { install, run } = machine;
   const last = stepsOf(machine).findLast((it) => it.fact !== 'stalled');
   const step = last && stepWord(last).replace(/^./, (letter) => letter.toLowerCase());
-  const job = `job ${run?.job}${run?.name ? `, ${run.name}` : ''}`;
+  // The flag and the job are read separately, so either can come first.
+  const job = run ? `job ${run.job}${run.name ? `, ${run.name}` : ''}` : 'a job';
   switch (flagOf(machine)) {
     case 'stuck':
-      return { text: `${run?.phase} in ${job}` };
+      return { text: `${run?.phase ?? 'stopped'} in ${job}` };
     case 'asking':
     case 'working':
     case 'queued':

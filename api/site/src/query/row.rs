@@ -87,6 +87,7 @@ impl Field {
                     | fields::BOOTENV_BY_JOB
                     | fields::STATUS
                     | fields::STATUS_REASON
+                    | fields::STATUS_FLAG
                     | fields::DISK
                     | fields::MAINTENANCE
                     | fields::RETIRED
@@ -241,12 +242,13 @@ impl Reader {
         let whole = || whole.get_or_init(|| self.show(state, &item));
         let shown = is_partial.then(whole).and_then(Value::as_object);
         let mut joined = shown.cloned().unwrap_or_default();
+        let available = OnceCell::new();
         for name in &self.joined {
             let quick = match &item {
                 _ if is_partial && !visible::field(&self.rights, &item.target(state), name) => {
                     continue;
                 }
-                Item::Object(record) => self.of_object(state, &record.object, name),
+                Item::Object(record) => self.of_object(state, &record.object, name, &available),
                 Item::Lease(record) if visible::all(&self.rights, Scope::MACHINES) => {
                     view::lease_owner(state, &record.object, name)
                 }
@@ -261,14 +263,27 @@ impl Reader {
         }
     }
 
-    fn of_object(&self, state: &State, object: &Object, name: &str) -> Option<Value> {
+    /// `available` keeps the result of the costly checks, which two fields need.
+    fn of_object(
+        &self,
+        state: &State,
+        object: &Object,
+        name: &str,
+        available: &OnceCell<bool>,
+    ) -> Option<Value> {
+        let is_available =
+            || *available.get_or_init(|| view::problems(state, &self.checks, object).is_empty());
         match (object, name) {
             (Object::Certificate(_), _) => None,
-            (_, "available") => Some(
-                view::problems(state, &self.checks, object)
-                    .is_empty()
-                    .into(),
-            ),
+            (_, "available") => Some(is_available().into()),
+            (Object::Machine(machine), fields::STATUS_FLAG) => {
+                let may_read = |source: &str| {
+                    self.reads_all
+                        || visible::field(&self.rights, &Target::machine(machine), source)
+                };
+                let flag = view::status_flag(state, machine, may_read, is_available);
+                Some(to_json(&flag))
+            }
             // Who searches for a role wants everybody who has it.
             (Object::User(user), "roles" | "effective_roles") => view::of_user(state, user)
                 .effective_roles

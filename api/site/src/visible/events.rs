@@ -6,7 +6,9 @@ use muster_storage::journal::{Act, JournalEntry};
 use muster_storage::model::{AlertKind, Object, ObjectKind};
 use muster_storage::{Change, Revision, State, Timestamp};
 use muster_types::events::Event;
-use muster_types::fields::{CLAIM, HARDWARE, HEALTH, INSTALL, LOCKED, MAINTENANCE, POWER, RETIRED};
+use muster_types::fields::{
+    CLAIM, HARDWARE, HEALTH, INSTALL, LOCKED, MAINTENANCE, POWER, RETIRED, TIMELINE,
+};
 use serde_json::Value;
 use uuid::Uuid;
 
@@ -15,9 +17,6 @@ use super::{all, field, hides_machine, leases_of, machine, object, readable_fiel
 /// Begins the key of a read of secrets if they are those of a profile. No machine has such a name.
 pub const OF_PROFILE: &str = "profiles/";
 use crate::view;
-
-/// The field in rules that stands for the steps of a machine's boots.
-const TIMELINE: &str = "timeline";
 
 /// An event, as far as it may be read. None if it is hidden.
 pub fn change(rights: &Rights, state: &State, change: &Change) -> Option<Event> {

@@ -96,7 +96,7 @@ impl Follower<'_> {
         let is_alone = open.len() == 1;
         for followed in open {
             match machines.remove(&followed.install.uuid) {
-                // Nearly every step changes `last_seen`, so a large rack needs few requests.
+                // Nearly every step changes `last_seen` or the flag, so a large rack needs few requests.
                 Some(machine) if machine == followed.machine && !is_alone => {}
                 Some(machine) => self.advance(followed, machine).await?,
                 None => {
