@@ -15,7 +15,8 @@ use super::drill::DrillCommand;
 use super::duration::duration;
 use super::output::{aligned, table};
 use super::upgrade::UpgradeCommand;
-use super::{Context, Error, node_removal, requests, upgrade};
+use super::{Context, Error, requests, upgrade};
+use crate::resource::node_removal;
 
 /// `muster cluster`.
 #[derive(Debug, Subcommand)]

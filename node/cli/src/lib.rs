@@ -46,7 +46,6 @@ mod machines;
 mod manual;
 mod media;
 mod moment;
-mod node_removal;
 mod nodes;
 mod output;
 mod overview;

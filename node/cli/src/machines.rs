@@ -29,13 +29,13 @@ use clap::Subcommand;
 use muster_client::Call;
 use muster_model::ObjectKind;
 use muster_types::machines::{
-    GET_MACHINE_PARAMS, GET_MACHINE_SECRETS, LastReport, NewName, RENAME_MACHINE,
+    GET_MACHINE_PARAMS, GET_MACHINE_SECRETS, LastReport, NewName, RENAME_MACHINE, SecretQuery,
 };
 use muster_types::objects::LIST_OBJECTS;
 
 use super::secret_params;
 use crate::resource::consent::Consent;
-use crate::resource::{Machines, Verb, each, list};
+use crate::resource::{Machines, Selection, Selector, Verb, each, list};
 use crate::{Context, Error, requests};
 pub use boot::explain as explain_boot;
 use changes::Targets;
@@ -95,7 +95,7 @@ pub enum MachineVerb {
     /// Print the shell command that installs the agent on a running machine.
     ///
     /// Its token works once, for a day. The machine can be a virtual one.
-    Enroll(crate::jobs::agent::EnrollOptions),
+    Enroll(crate::jobs::agent::AgentTargets),
     /// What can be done with machines that nobody knows.
     #[command(flatten)]
     Discovery(discovered::DiscoveryVerb),
@@ -156,7 +156,7 @@ pub enum MachineVerb {
     },
     /// Unlock machines, so that they can be changed again.
     Unlock(Targets),
-    /// Set or remove labels of a machine, or of all that meet a condition.
+    /// Set or remove labels of machines.
     Label(changes::LabelOptions),
     /// List the machines that have a label.
     Labelled {
@@ -167,10 +167,14 @@ pub enum MachineVerb {
     Params(Machines),
     /// Print the secure params of a machine with their values. The audit log notes who read them.
     Secrets {
-        /// Name, UUID, MAC or IP address of the machine.
-        machine: String,
+        /// Name, UUID, MAC or IP address of the machine. Leave it out with -l or --where.
+        #[arg(required_unless_present = "selector")]
+        machine: Option<String>,
         /// Print only the value of this param.
+        #[arg(conflicts_with = "selector")]
         param: Option<String>,
+        #[command(flatten)]
+        selector: Selector,
     },
     /// Print the last report of a machine, for example why its install failed.
     Report(Machines),
@@ -254,9 +258,19 @@ pub async fn run(context: &Context, verb: MachineVerb) -> Result<(), Error> {
             };
             each::list(context, &machines, PARAMS, params).await
         }
-        MachineVerb::Secrets { machine, param } => {
+        MachineVerb::Secrets {
+            machine: Some(machine),
+            param,
+            selector,
+        } if selector.is_empty() => {
             secret_params::print(context, &GET_MACHINE_SECRETS, &machine, param).await
         }
+        // There is no machine, so the first word is the param.
+        MachineVerb::Secrets {
+            machine: param,
+            selector,
+            ..
+        } => print_secrets(context, selector, param).await,
         MachineVerb::Report(machines) => {
             let report = async |machine: &str| console::report(context, machine).await;
             each::show(context, &machines, report, |report| {
@@ -267,6 +281,29 @@ pub async fn run(context: &Context, verb: MachineVerb) -> Result<(), Error> {
         MachineVerb::Timeline(machines) => timeline::print(context, &machines).await,
         MachineVerb::Boots => timeline::print_boots(context).await,
     }
+}
+
+async fn print_secrets(
+    context: &Context,
+    selector: Selector,
+    param: Option<String>,
+) -> Result<(), Error> {
+    let selection = Selection {
+        keys: Vec::new(),
+        selector,
+    };
+    let query = SecretQuery { param };
+    let secrets = async |machine: &str| {
+        let call = Call::to(&GET_MACHINE_SECRETS, &[machine]).with(&query);
+        Ok(requests::items(context.client.json(call.newer()).await?))
+    };
+    each::list(
+        context,
+        &Machines { selection },
+        secret_params::COLUMNS,
+        secrets,
+    )
+    .await
 }
 
 fn print_report(context: &Context, json: &serde_json::Value) -> Result<(), Error> {

@@ -10,6 +10,8 @@ use serde_json::Value;
 
 use crate::{Context, Error, requests};
 
+pub const COLUMNS: &[&str] = &["name", "value", "from"];
+
 /// Prints all secrets as a list, or the value of one. A text is quoted only if it could control the terminal.
 pub async fn print(
     context: &Context,
@@ -21,7 +23,7 @@ pub async fn print(
     let printer = context.printer;
     if param.is_none() {
         let page = context.client.json(call).await?;
-        return printer.list(requests::items(page), &["name", "value", "from"]);
+        return printer.list(requests::items(page), COLUMNS);
     }
     let page = context
         .client

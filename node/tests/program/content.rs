@@ -255,7 +255,7 @@ fn an_upgrade_does_not_replace_one_that_came_while_it_asked() {
     let (user, _site) = ready();
     next_version(&user);
     let mut terminal = user.terminal("muster content upgrade -f ours");
-    terminal.shows("Upgrade?");
+    assert!(terminal.shows("[y/N]").contains("this will upgrade ours"));
     write(&user, "ours/content.yaml", "name: ours\nversion: 1.2.0\n");
     user.done("content upgrade -f ours --yes");
     terminal.press("y\n");

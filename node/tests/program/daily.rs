@@ -1,5 +1,7 @@
 //! The views and the commands that operators use every day. curl plays the installers.
 
+mod faults;
+
 use std::fs;
 
 use serde_json::Value;
@@ -276,4 +278,63 @@ fn a_wait_that_times_out_hides_neither_a_refusal_nor_a_typo() {
     );
     assert!(late.contains("in time: pending (os, "), "{late}");
     rack.desk.done("machines wait -l rack=r2 --for deleted");
+}
+
+#[test]
+fn label_takes_its_names_before_its_labels() {
+    let rack = Rack::new();
+    for (arguments, code, text) in [
+        ("web1 web2", 2, "NAME=VALUE"),
+        ("web1 row=a web2", 2, "NAME=VALUE"),
+        ("web1 row=a -l rack --yes", 2, "NAME=VALUE"),
+        ("web1 gpu row=a", 3, "gpu"),
+    ] {
+        rack.desk
+            .check(&format!("machines label {arguments}"), code, text);
+    }
+    assert_eq!(rack.names("labels.row"), "");
+    rack.desk.done("machines label web1 web2 rack- row=a");
+    assert_eq!(rack.names("labels.row=a"), "web1\nweb2\n");
+    assert_eq!(rack.names("labels.rack=r1"), "");
+}
+
+#[test]
+fn each_enrolled_machine_gets_its_own_command() {
+    let rack = Rack::new();
+    let desk = &rack.desk;
+    desk.done("artifacts upload kernel --path muster/agent-x86_64");
+    desk.check("machines enroll -l rack=r1", 2, "--yes");
+    desk.check("machines enroll web1 web2", 0, "# web2\n");
+    let invited = rack.json("enroll -l rack=r1 --yes");
+    assert_eq!(invited[1]["machine"], "web2");
+    assert_ne!(invited[0]["command"], invited[1]["command"]);
+    assert!(rack.json("enroll web1")["command"].is_string());
+}
+
+#[test]
+fn secrets_takes_a_selector_in_place_of_its_machine() {
+    let rack = Rack::new();
+    Operator::of(&rack.site.dir).apply(
+        "
+- {kind: param, name: key, secure: true}
+- {kind: param, name: pin, secure: true}
+- {kind: profile, name: global, params: {key: grey-crane, pin: green-heron}}
+",
+    );
+    assert_eq!(rack.json("secrets -l rack=r1")[3]["machine"], "web2");
+    let pins = rack.json("secrets -l rack=r1 pin");
+    assert_eq!(pins[1]["machine"], "web2");
+    assert_eq!(pins[1]["value"], "green-heron");
+    rack.desk
+        .check("machines secrets web1 pin -l rack=r1", 2, "cannot be used");
+}
+
+#[test]
+fn the_views_say_what_holds_a_machine_up() {
+    let rack = Rack::new();
+    rack.desk.done("machines boot web1 --bootenv hold");
+    assert_eq!(rack.names("status_flag=waiting"), "web1\n");
+    for view in ["machines list", "machines describe web1"] {
+        rack.desk.check(view, 0, "waiting to boot");
+    }
 }

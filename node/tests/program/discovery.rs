@@ -175,3 +175,14 @@ fn a_terminal_is_asked_before_a_machine_is_switched_off() {
     let status = desk.done("machines power status lab-1 --cached -o json");
     assert!(!status.contains("ordered_at"), "{status}");
 }
+
+#[test]
+fn accept_takes_several_machines_unless_it_gives_a_name() {
+    let (desk, site) = site();
+    report(&desk, &site);
+    let accept = "machines accept 7XK2Q54 7XK2Q53";
+    desk.check(&format!("{accept} --name web1"), 2, "for one machine");
+    desk.check(&format!("{accept} --dry-run"), 6, "1 would be done");
+    desk.check(accept, 6, "1 done, 0 unchanged, 1 refused");
+    desk.done(&format!("machines get {MAC}"));
+}

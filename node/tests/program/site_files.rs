@@ -75,7 +75,11 @@ fn a_site_of_a_hundred_machines_follows_its_files() {
     write(machines(21..=101));
     for (answer, code, count) in [("n\n", 1, "84\n"), ("y\n", 0, "83\n")] {
         let mut terminal = user.terminal(&format!("muster {apply}"));
-        terminal.shows("delete machine m20. Continue? [y/N]");
+        assert!(
+            terminal
+                .shows("Continue? [y/N]")
+                .contains("delete machine m20")
+        );
         terminal.press(answer);
         assert_eq!(terminal.exit_code(), code);
         assert_eq!(user.done("machines list --count"), count);

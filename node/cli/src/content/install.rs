@@ -14,6 +14,7 @@ use super::clashes::{self, Choices};
 use super::{Catalogs, Source};
 use crate::duration::duration;
 use crate::requests::{forced, tell, tell_of_trial};
+use crate::resource::consent::Consent;
 use crate::resource::{Mode, diff};
 use crate::{Context, Error, compat, confirm};
 
@@ -248,9 +249,12 @@ pub async fn upgrade(context: &Context, options: &UpgradeOptions) -> Result<(), 
         printer.text(&difference(&preview))?;
     }
     if !install.mode.dry_run {
-        if !options.yes {
-            confirm::require("Upgrade?")?;
-        }
+        let consent = Consent {
+            yes: options.yes,
+            mode: install.mode,
+        };
+        let names: Vec<String> = content.iter().map(|pack| pack.name.to_string()).collect();
+        consent.require(format!("this will upgrade {}", confirm::some_of(&names)))?;
         let send = async || {
             super::check_unchanged(context, &catalogs, &content).await?;
             Ok(context.client.ask(call.clone()).await?)

@@ -6,7 +6,7 @@ use clap::{Args, Subcommand};
 use muster_client::{Call, Error as ClientError};
 use muster_model::{Agents, Arch};
 use muster_types::cluster::Nothing;
-use muster_types::jobs::{DISMISS_AGENT, GET_AGENT, INVITE_AGENT};
+use muster_types::jobs::{DISMISS_AGENT, GET_AGENT, INVITE_AGENT, Invitation};
 use muster_types::limits::PAGE_MAX;
 use muster_types::liveness::AGENT;
 use muster_types::values::to_json;
@@ -40,20 +40,31 @@ pub enum AgentVerb {
     /// Show whether a machine has an agent, whether that lives, and the job that it is in.
     Get(Machines),
     /// End the credential of the agent of a machine. It gets no further script.
-    Dismiss {
-        #[command(flatten)]
-        machines: Machines,
-        /// With -l or --where: do not ask first.
-        #[arg(short, long)]
-        yes: bool,
-    },
+    Dismiss(AgentTargets),
 }
 
-/// What `machines enroll` takes.
+/// The machines of `agent dismiss` and `machines enroll`, which have no dry run.
 #[derive(Debug, Args)]
-pub struct EnrollOptions {
-    /// Name, UUID, MAC or IP address of the machine.
-    machine: String,
+pub struct AgentTargets {
+    #[command(flatten)]
+    machines: Machines,
+    /// With -l or --where: do not ask first.
+    #[arg(short, long)]
+    yes: bool,
+}
+
+impl AgentTargets {
+    /// Finds the machines, and asks if a selector has chosen them.
+    async fn confirmed(&self, context: &Context, verb: &str) -> Result<Vec<String>, Error> {
+        let consent = Consent {
+            yes: self.yes,
+            ..Consent::default()
+        };
+        let many = Many::machines(&self.machines, verb, consent);
+        let mut names = many.keys(context).await?;
+        many.ask(&mut names, Vec::new())?;
+        Ok(names)
+    }
 }
 
 pub async fn run(context: &Context, verb: AgentVerb) -> Result<(), Error> {
@@ -78,24 +89,13 @@ pub async fn run(context: &Context, verb: AgentVerb) -> Result<(), Error> {
             })
             .await
         }
-        AgentVerb::Dismiss { machines, yes } => {
-            dismiss(context, &machines.narrowed(AGENT), yes).await
-        }
+        AgentVerb::Dismiss(targets) => dismiss(context, targets).await,
     }
 }
 
-async fn dismiss(context: &Context, machines: &Machines, yes: bool) -> Result<(), Error> {
-    let many = Many::machines(
-        machines,
-        "dismiss the agent of",
-        Consent {
-            yes,
-            ..Consent::default()
-        },
-    );
-    let mut names = many.keys(context).await?;
-    many.ask(&mut names, Vec::new())?;
-    for machine in &names {
+async fn dismiss(context: &Context, mut targets: AgentTargets) -> Result<(), Error> {
+    targets.machines.selection.narrow(AGENT);
+    for machine in &targets.confirmed(context, "dismiss the agent of").await? {
         context
             .client
             .send(Call::to(&DISMISS_AGENT, &[machine]).newer())
@@ -138,34 +138,69 @@ async fn list(context: &Context, selector: &Selector) -> Result<(), Error> {
     )
 }
 
-/// Prints the command. A cluster that has no agent yet gets the one that came with this program.
-pub async fn enroll(
-    context: &Context,
-    EnrollOptions { machine }: EnrollOptions,
-) -> Result<(), Error> {
-    context
-        .client
-        .send(Call::to(&GET_AGENT, &[&machine]).newer())
-        .await?;
-    let invite = || {
-        Call::to(&INVITE_AGENT, &[&machine])
-            .body(&Nothing {})
-            .newer()
+/// Prints the command for each machine.
+pub async fn enroll(context: &Context, targets: AgentTargets) -> Result<(), Error> {
+    let Some(machine) = targets.machines.only() else {
+        return enroll_many(context, &targets.confirmed(context, "enroll").await?).await;
     };
-    let mut invited = context.client.ask(invite()).await;
-    // Only now, because to enroll a machine nobody needs a right on artifacts.
-    if matches!(invited, Err(ClientError::Problem { status: 409, .. })) && provide(context).await? {
-        invited = context.client.ask(invite()).await;
-    }
-    let invitation = invited?;
+    let invitation = invite(context, machine).await?;
     if context.printer.for_programs() {
         return context.printer.object(&to_json(&invitation));
     }
+    print_invitation(context, machine, &invitation)
+}
+
+/// Takes one machine after the other, because the first may upload the agent.
+async fn enroll_many(context: &Context, names: &[String]) -> Result<(), Error> {
+    let (mut invited, mut failures) = (Vec::new(), Vec::new());
+    for machine in names {
+        match invite(context, machine).await {
+            Ok(invitation) => {
+                if !context.printer.for_programs() {
+                    context.printer.done(&format!("# {machine}"))?;
+                    print_invitation(context, machine, &invitation)?;
+                }
+                invited.push(each::with_machine(machine, &to_json(&invitation)));
+            }
+            Err(error) if error.is_outage() => return Err(error),
+            Err(error) => failures.push(format!("{machine}: {error}")),
+        }
+    }
+    if context.printer.for_programs() {
+        context.printer.object(&to_json(&invited))?;
+    }
+    Error::unless_all_done(invited.len(), failures.len(), failures.join("\nmuster: "))
+}
+
+fn print_invitation(
+    context: &Context,
+    machine: &str,
+    invitation: &Invitation,
+) -> Result<(), Error> {
     eprintln!(
         "muster: run this on {machine}, as root; it works once, until {}",
         invitation.expires_at
     );
     context.printer.text(&format!("{}\n", invitation.command))
+}
+
+/// A cluster that has no agent yet gets the one that came with this program.
+async fn invite(context: &Context, machine: &str) -> Result<Invitation, Error> {
+    context
+        .client
+        .send(Call::to(&GET_AGENT, &[machine]).newer())
+        .await?;
+    let call = || {
+        Call::to(&INVITE_AGENT, &[machine])
+            .body(&Nothing {})
+            .newer()
+    };
+    let mut invited = context.client.ask(call()).await;
+    // Only now, because to enroll a machine nobody needs a right on artifacts.
+    if matches!(invited, Err(ClientError::Problem { status: 409, .. })) && provide(context).await? {
+        invited = context.client.ask(call()).await;
+    }
+    Ok(invited?)
 }
 
 /// Uploads the agents of this host that the cluster lacks, if the user may. Returns whether there was one.

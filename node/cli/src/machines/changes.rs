@@ -89,14 +89,14 @@ pub async fn unlock(context: &Context, targets: Targets) -> Result<(), Error> {
         .await
 }
 
-/// What `label` takes. It has one name at most, because a second one could be a label without its value.
+/// What `label` takes.
 #[derive(Debug, Args)]
 pub struct LabelOptions {
-    /// Name, UUID, MAC or IP address of the machine. Leave it out with -l or --where.
+    /// Name, UUID, MAC or IP address of a machine; more can follow. Leave them out with -l or --where.
     machine: String,
     /// NAME=VALUE to set, NAME- to remove.
-    #[arg(required_unless_present = "selector", value_name = "LABEL", value_parser = label)]
-    labels: Vec<(String, Option<String>)>,
+    #[arg(required_unless_present = "selector", value_name = "LABEL")]
+    labels: Vec<String>,
     #[command(flatten)]
     selector: Selector,
     #[command(flatten)]
@@ -106,39 +106,38 @@ pub struct LabelOptions {
 pub async fn set_labels(context: &Context, options: LabelOptions) -> Result<(), Error> {
     let LabelOptions {
         machine,
-        mut labels,
+        labels: mut words,
         selector,
         consent,
     } = options;
+    let mut keys = Vec::new();
     if selector.is_empty() {
-        let call = Call::to(&LABEL_MACHINE, &[&machine]).body(&each_once(labels)?);
-        return consent
-            .mode
-            .write(
-                context,
-                call,
-                &format!("the labels of {machine} are changed"),
-            )
-            .await;
+        let first_label = words.iter().position(|word| label(word).is_ok());
+        keys.push(machine);
+        keys.extend(words.drain(..first_label.unwrap_or_default()));
+    } else {
+        // There is no machine, so the first word is a label too.
+        words.push(machine);
     }
-    // There is no machine, so the first word is a label too.
-    labels.push(label(&machine).map_err(|why| Error::Usage(format!("`{machine}`: {why}")))?);
-    let selection = Selection {
-        keys: Vec::new(),
-        selector,
-    };
-    let change = LabelAll {
-        labels: each_once(labels)?,
-    };
+    let (selection, labels) = (Selection { keys, selector }, label_changes(&words)?);
+    if let Some(machine) = selection.only() {
+        let call = Call::to(&LABEL_MACHINE, &[machine]).body(&labels);
+        let done = format!("the labels of {machine} are changed");
+        return consent.mode.write(context, call, &done).await;
+    }
     Many::machines(&selection, "label", consent)
-        .run(context, Call::to(&BULK_LABEL_MACHINES, &[]), change)
+        .run(
+            context,
+            Call::to(&BULK_LABEL_MACHINES, &[]),
+            LabelAll { labels },
+        )
         .await
 }
 
-/// The labels as a map.
-fn each_once(labels: Vec<(String, Option<String>)>) -> Result<LabelChanges, Error> {
+fn label_changes(words: &[String]) -> Result<LabelChanges, Error> {
     let mut changes = BTreeMap::new();
-    for (name, value) in labels {
+    for word in words {
+        let (name, value) = label(word)?;
         if changes.insert(name.clone(), value).is_some() {
             return Err(Error::Usage(format!(
                 "label `{name}` is given twice; give it only once"
@@ -149,10 +148,12 @@ fn each_once(labels: Vec<(String, Option<String>)>) -> Result<LabelChanges, Erro
 }
 
 /// Reads `NAME=VALUE`, or `NAME-` for a label to remove.
-fn label(text: &str) -> Result<(String, Option<String>), String> {
+fn label(text: &str) -> Result<(String, Option<String>), Error> {
     match (text.split_once('='), text.strip_suffix('-')) {
         (Some((name, value)), _) => Ok((name.to_owned(), Some(value.to_owned()))),
         (None, Some(name)) => Ok((name.to_owned(), None)),
-        (None, None) => Err("write NAME=VALUE to set a label, or NAME- to remove it; for several machines, use --where 'name in (A, B)'".to_owned()),
+        (None, None) => Err(Error::Usage(format!(
+            "`{text}`: write NAME=VALUE to set a label, or NAME- to remove it"
+        ))),
     }
 }

@@ -1,5 +1,6 @@
 //! `muster machines describe`: one machine on one screen.
 
+use futures::{StreamExt as _, TryStreamExt as _};
 use muster_model::Hardware;
 use muster_types::health::{MachineFirmware, MachineHealth};
 use muster_types::lifecycle::{DiskContents, DiskState};
@@ -7,12 +8,14 @@ use muster_types::machines::BootStep;
 use muster_types::power::Power;
 use muster_types::values::to_json;
 use serde::Deserialize;
+use serde_json::Value;
 
 use super::{discovered, timeline};
 use crate::output::{ago, aligned, shown, table};
 use crate::overview::{self, Overview};
 use crate::requests::{if_allowed, read};
 use crate::resource::Machines;
+use crate::resource::selection::REQUESTS_AT_ONCE;
 use crate::{Context, Error};
 
 /// The fields that a [`Description`] has beside those of its overview.
@@ -50,12 +53,12 @@ struct BmcLocation {
 
 pub async fn run(context: &Context, machines: &Machines) -> Result<(), Error> {
     let names = machines.resolve(context, "machines").await?;
-    let mut found = overview::fields_by(context, "name", &names, FIELDS).await?;
-    for machine in &mut found {
-        let name = machine["name"].as_str().unwrap_or_default();
-        let steps = if_allowed(timeline::steps(context, name).await)?.unwrap_or_default();
-        machine["last_steps"] = to_json(&steps.rchunks(LAST_STEPS).next().unwrap_or_default());
-    }
+    let found = overview::fields_by(context, "name", &names, FIELDS).await?;
+    let found: Vec<Value> = futures::stream::iter(found)
+        .map(|machine| with_last_steps(context, machine))
+        .buffered(REQUESTS_AT_ONCE)
+        .try_collect()
+        .await?;
     match (found.as_slice(), context.printer.for_programs()) {
         ([], _) => Err(Error::NotFound("no machine matches".to_owned())),
         ([one], true) if machines.only().is_some() => context.printer.object(one),
@@ -71,6 +74,13 @@ pub async fn run(context: &Context, machines: &Machines) -> Result<(), Error> {
             )
         }
     }
+}
+
+async fn with_last_steps(context: &Context, mut machine: Value) -> Result<Value, Error> {
+    let name = machine["name"].as_str().unwrap_or_default();
+    let steps = if_allowed(timeline::steps(context, name).await)?.unwrap_or_default();
+    machine["last_steps"] = to_json(&steps.rchunks(LAST_STEPS).next().unwrap_or_default());
+    Ok(machine)
 }
 
 impl Description {

@@ -26,18 +26,16 @@ pub enum DiscoveryVerb {
     Unknown,
     /// List the machines that were discovered and not accepted, each with why it waits.
     Discovered,
-    /// Make a discovered machine a known one. It goes on waiting until you install it.
+    /// Make discovered machines known ones. They go on waiting until you install them.
     Accept {
-        /// MAC, serial, IP address or suggested name of the discovered machine.
-        machine: String,
+        #[command(flatten)]
+        machines: DiscoveredMachines,
         /// Give it this name [default: the suggested one].
         #[arg(long)]
         name: Option<String>,
         /// It is this known machine, with a new NIC or board. That one gets its MACs.
         #[arg(long, value_name = "MACHINE", conflicts_with = "name")]
         same_as: Option<String>,
-        #[command(flatten)]
-        mode: Mode,
     },
     /// Leave discovered machines alone: they boot their disks from now on.
     Ignore(DiscoveredMachines),
@@ -95,24 +93,10 @@ pub async fn run(context: &Context, verb: DiscoveryVerb) -> Result<(), Error> {
         DiscoveryVerb::Unknown => unknown::list(context).await,
         DiscoveryVerb::Discovered => list(context).await,
         DiscoveryVerb::Accept {
-            machine,
+            machines,
             name,
             same_as,
-            mode,
-        } => {
-            let call = Call::to(&ACCEPT_DISCOVERED, &[&machine])
-                .body(&Acceptance { name, same_as })
-                .newer();
-            if mode.dry_run || context.printer.for_programs() {
-                return mode.write(context, call, "").await;
-            }
-            let accepted = context.client.ask(call).await?;
-            context.printer.done(&format!(
-                "it is machine {} now, with the MACs {}",
-                accepted.machine,
-                accepted.macs.join(", ")
-            ))
-        }
+        } => accept(context, &machines, &Acceptance { name, same_as }).await,
         DiscoveryVerb::Ignore(machines) => {
             let call = |key: &str| {
                 Call::to(&IGNORE_DISCOVERED, &[key])
@@ -134,6 +118,37 @@ pub async fn run(context: &Context, verb: DiscoveryVerb) -> Result<(), Error> {
             hardware(context, &machines, since.as_deref()).await
         }
     }
+}
+
+async fn accept(
+    context: &Context,
+    machines: &DiscoveredMachines,
+    acceptance: &Acceptance,
+) -> Result<(), Error> {
+    if machines.keys.len() > 1 && (acceptance.name.is_some() || acceptance.same_as.is_some()) {
+        return Err(Error::Usage(
+            "--name and --same-as are for one machine; give only one".to_owned(),
+        ));
+    }
+    let call = |key: &str| {
+        Call::to(&ACCEPT_DISCOVERED, &[key])
+            .body(acceptance)
+            .newer()
+    };
+    if let [key] = machines.keys.as_slice()
+        && !machines.mode.dry_run
+        && !context.printer.for_programs()
+    {
+        let accepted = context.client.ask(call(key)).await?;
+        return context.printer.done(&format!(
+            "it is machine {} now, with the MACs {}",
+            accepted.machine,
+            accepted.macs.join(", ")
+        ));
+    }
+    machines
+        .write(context, |key| call(key).cast(), "is accepted")
+        .await
 }
 
 async fn list(context: &Context) -> Result<(), Error> {

@@ -90,6 +90,15 @@ pub async fn run(context: &Context, mut options: InstallOptions) -> Result<(), E
     })
 }
 
+/// Whether a failed read of a machine might have shown an OS on another try.
+fn may_hide_os(error: &Error) -> bool {
+    match error {
+        Error::Api(ClientError::Problem { status, .. }) => !matches!(status, 400 | 403 | 404 | 422),
+        Error::Api(ClientError::OlderNode(_)) | Error::NotFound(_) => false,
+        _ => true,
+    }
+}
+
 impl InstallOptions {
     fn installs_nothing(&self) -> String {
         let (machine, bootenv) = (self.machines.only().unwrap_or("MACHINE"), &self.bootenv);
@@ -188,6 +197,8 @@ impl InstallOptions {
     async fn install_one(&self, context: &Context, machine: &str) -> Result<(), Error> {
         let known = match overview::of_key(context, machine).await {
             Err(error) if error.is_outage() => return Err(error),
+            // Only this read keeps a repeated --mac from erasing the machine.
+            Err(error) if !self.macs.is_empty() && may_hide_os(&error) => return Err(error),
             known => known.unwrap_or_default(),
         };
         if self.has_installed(&known) {

@@ -9,7 +9,7 @@ use muster_types::lifecycle::{
 
 use super::changes::Targets;
 use crate::requests::items;
-use crate::resource::consent::{Consent, Review};
+use crate::resource::consent::Consent;
 use crate::{Context, Error, confirm};
 
 /// What `maintenance` does.
@@ -106,10 +106,7 @@ pub async fn purge_secrets(
         "this will delete the kept secrets of {} for good; they may be the only keys of a BMC or a disk",
         confirm::some_of(&deleted)
     );
-    consent.ask(&Review {
-        needs_yes: true,
-        ..Review::of(effect)
-    })?;
+    consent.require(effect)?;
     let mode = consent.mode;
     let call = Call::to(&PURGE_DELETED_SECRETS, &[]).body(&SecretPurge { machines: deleted });
     let page = context.client.json(mode.of(call.newer())).await?;

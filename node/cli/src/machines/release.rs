@@ -47,10 +47,7 @@ pub async fn run(context: &Context, options: ReleaseOptions) -> Result<(), Error
     };
     let call = Call::to(&RELEASE_MACHINES, &[]).body(&release).newer();
     if is_selected && !options.consent.asks() {
-        options.consent.ask(&Review {
-            needs_yes: true,
-            ..Review::of(effect(&release.machines))
-        })?;
+        options.consent.require(effect(&release.machines))?;
     }
     options
         .consent

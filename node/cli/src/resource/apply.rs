@@ -391,5 +391,6 @@ fn confirm_deletions(problem: &ProblemBody) -> Result<usize, Error> {
             "this would delete {count} objects: {some}. Nothing was done; add --yes to delete more than {DELETIONS_DEFAULT}"
         )));
     }
-    confirm::require(&format!("This will delete {some}. Continue?")).map(|()| count)
+    Consent::default().require(format!("this will delete {some}"))?;
+    Ok(count)
 }

@@ -66,6 +66,14 @@ impl Consent {
         confirm::require("Continue?")
     }
 
+    /// Asks about an effect. Without a terminal, it needs `--yes`.
+    pub fn require(self, effect: String) -> Result<(), Error> {
+        self.ask(&Review {
+            needs_yes: true,
+            ..Review::of(effect)
+        })
+    }
+
     /// On a terminal: makes the dry run, and asks about what it shows. Returns the answer that the person has seen.
     pub async fn review<A: DeserializeOwned + Default, B, Q>(
         self,

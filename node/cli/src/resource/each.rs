@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use futures::{StreamExt as _, TryStreamExt as _};
 use muster_client::{Call, Error as ClientError};
 use muster_types::bulk::{BulkItem, Outcome};
-use muster_types::lifecycle::PlannedEffect;
+use muster_types::lifecycle::{IN_MAINTENANCE, PlannedEffect};
 use muster_types::values::to_json;
 use serde_json::{Value, json};
 
@@ -47,9 +47,8 @@ pub async fn write(
 }
 
 fn in_maintenance(name: &str) -> Value {
-    let reason = "it is in maintenance";
-    let plan = json!({"machine": name, "effect": PlannedEffect::Skipped, "detail": reason});
-    json!({"key": name, "outcome": Outcome::Unchanged, "reason": reason, "plan": plan})
+    let plan = json!({"machine": name, "effect": PlannedEffect::Skipped, "detail": IN_MAINTENANCE});
+    json!({"key": name, "outcome": Outcome::Unchanged, "reason": IN_MAINTENANCE, "plan": plan})
 }
 
 /// Makes a write for each machine. Once the cluster does not answer, the rest are left.
@@ -181,7 +180,8 @@ pub async fn show(
     check_all_read(&names, answers.len())
 }
 
-fn with_machine(name: &str, answer: &Value) -> Value {
+/// An answer with the name of its machine.
+pub fn with_machine(name: &str, answer: &Value) -> Value {
     let mut fields = answer.as_object().cloned().unwrap_or_default();
     fields.entry("machine").or_insert_with(|| name.into());
     fields.into()

@@ -11,6 +11,7 @@ mod export;
 pub mod impact;
 pub mod kinds;
 pub mod list;
+pub mod node_removal;
 mod omissions;
 pub mod outcomes;
 pub mod plan;

@@ -19,12 +19,12 @@ use super::impact::Said;
 use super::selection::key_field;
 use super::{Selection, diff, plan};
 use crate::files::{self, Contents, FileArgument};
-use crate::node_removal;
 use crate::output::cell;
 use crate::requests::{
     forced, items, list_of, matching, pages, show, singular, tell, tell_of_trial, told_in,
 };
 use crate::resource::consent::Consent;
+use crate::resource::node_removal;
 use crate::{Context, Error};
 
 /// Whether a command writes.
@@ -250,7 +250,8 @@ pub async fn delete(context: &Context, resource: &str, target: Target) -> Result
             }
             let is_node = resource == "nodes";
             if is_node {
-                node_removal::tell_impact(key, node_removal::impact(context, key).await?)?;
+                let impact = node_removal::impact(context, key).await?;
+                node_removal::tell_impact(key, impact, target.consent)?;
             }
             target.write(context, resource, call.cast(), &done).await?;
             if is_node {

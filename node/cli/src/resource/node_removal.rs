@@ -7,8 +7,10 @@ use muster_client::{Call, Error as ClientError};
 use muster_types::cluster::{DELETE_NODE, GET_CLUSTER, GET_NODE_IMPACT, LastCopy, NodeImpact};
 use tokio::time::Instant;
 
-use super::requests::warn;
-use super::{Context, Error, confirm};
+use super::consent::Consent;
+use super::impact::Said;
+use crate::requests::warn;
+use crate::{Context, Error};
 
 /// Between two lines of progress.
 const POLL: Duration = Duration::from_secs(2);
@@ -28,16 +30,17 @@ pub async fn impact(context: &Context, node: &str) -> Result<Option<NodeImpact>,
 }
 
 pub async fn remove(context: &Context, node: &str, wait: Duration) -> Result<(), Error> {
-    tell_impact(node, wait_for_copies(context, node, wait).await?)?;
+    let impact = wait_for_copies(context, node, wait).await?;
+    tell_impact(node, impact, Consent::default())?;
     context.client.send(Call::to(&DELETE_NODE, &[node])).await?;
     remind_of_confirmation(context).await;
     context.printer.done(&format!("node {node} is removed"))
 }
 
 /// Says what the site loses by the removal. The server itself refuses to lose the files of a live node.
-pub fn tell_impact(node: &str, impact: Option<NodeImpact>) -> Result<(), Error> {
+pub fn tell_impact(node: &str, impact: Option<NodeImpact>, consent: Consent) -> Result<(), Error> {
     match impact {
-        Some(impact) if !impact.live => confirm_loss(node, &impact.last_copies)?,
+        Some(impact) if !impact.live => confirm_loss(node, &impact.last_copies, consent)?,
         Some(impact) if impact.last_copies.is_empty() => warn(&impact.warnings),
         _ => {}
     }
@@ -88,20 +91,17 @@ async fn is_single_node(context: &Context) -> Result<bool, Error> {
 }
 
 /// Names the files that are lost with a dead node. Without a terminal the removal goes on, as scripts expect.
-fn confirm_loss(node: &str, files: &[LastCopy]) -> Result<(), Error> {
+fn confirm_loss(node: &str, files: &[LastCopy], consent: Consent) -> Result<(), Error> {
     if files.is_empty() {
         return Ok(());
     }
-    for file in files {
-        eprintln!("muster: warning: no live node has `{}`", file.name);
-    }
-    eprintln!(
-        "muster: if node {node} has these files, they are lost with it, so keep its data directory"
+    let lost = files
+        .iter()
+        .map(|file| format!("no live node has `{}`", file.name));
+    let advice = format!(
+        "if node {node} has these files, they are lost with it, so keep its data directory"
     );
-    if confirm::can_ask() {
-        confirm::require("Remove the node?")?;
-    }
-    Ok(())
+    Said::now(consent, lost.chain([advice]).collect()).map(drop)
 }
 
 /// Names the next step on a site with `reservations_without_quorum`.
