@@ -1,4 +1,4 @@
-# Part of the initrd of installer.sh: checks that $image suits $disk and the other disks, before anything is written.
+# Part of the initrd of installer.sh: checks that $image suits $firmware, $disk and the other disks, before anything is written.
 #
 # An image may be larger than the memory, and gzip cannot seek. So the image is streamed only as far as needed, and its
 # partition table and superblocks are kept in a sparse file, which partx and blkid can read.
@@ -11,6 +11,10 @@ SUPERBLOCK_BYTES=524288
 PARTITIONS_MAX=64
 # How many duplicates a report names.
 DUPLICATES_MAX=8
+MBR_CODE_BYTES=440
+# Partition types in an MBR and in a GPT. Most UEFI firmware also boots from a FAT partition that is no ESP.
+ESP_TYPES='0xef|c12a7328-f81f-11d2-ba4b-00a0c93ec93b'
+FAT_TYPES='0x[146bce]|ebd0a0a2-b9e5-4433-87c0-68b6b72699c7'
 
 # keep_mebibytes NUMBER…: copies these mebibytes of stdin, in ascending order, to the same places in the sample.
 keep_mebibytes() {
@@ -78,6 +82,28 @@ check_sector_size() {
     [ "$needed" = "$sector_size" ] ||
         fail "the image is for disks with $needed-byte sectors, but $disk has $sector_size-byte sectors." \
             "Nothing was erased. Use an image for $sector_size-byte sectors, or choose another disk."
+}
+
+# partitions_of_type PATTERN: prints the numbers of the image's partitions whose type matches.
+partitions_of_type() {
+    partx --sector-size "$sector_size" --noheadings --raw --output NR,TYPE sample.img 2>/dev/null | sed -nE "s/ ($1)$//p"
+}
+
+esp_number() { partitions_of_type "$ESP_TYPES" | sed -n 1p; }
+
+has_bios_loader() { [ "$(head -c $MBR_CODE_BYTES sample.img | tr -d '\000' | wc -c)" -gt 0 ]; }
+
+# An image with neither kind of loader is accepted: its kernel may come from the network.
+check_firmware() {
+    local needed=
+    case $firmware in
+        BIOS) has_bios_loader || [ -z "$(esp_number)" ] || needed=UEFI ;;
+        UEFI) ! has_bios_loader || [ -n "$(partitions_of_type "$ESP_TYPES|$FAT_TYPES")" ] || needed=BIOS ;;
+    esac
+    [ -z "$needed" ] ||
+        fail "the image boots only by $needed, but this machine has started by $firmware. Nothing was erased." \
+            "Set its boot mode to $needed, or use another image. If it boots disks in both modes, add" \
+            "muster.firmware=any to the param install-kernel-args."
 }
 
 check_room() {
@@ -174,6 +200,7 @@ check_image() {
     sample 0 $MIB
     check_sector_size
     image_partitions "$sector_size" >partitions
+    check_firmware
     check_room
     check_duplicates
 }

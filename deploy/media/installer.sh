@@ -22,7 +22,10 @@
 #   muster.seed=A,B      rendered files for cloud-init. They go to a new partition CIDATA at the end of the disk.
 #   muster.script=PATH   a rendered shell script that runs before anything is written. If it sets $wanted, that
 #                        replaces muster.disk. It may add to $labels: no other disk may have such a file system.
+#                        If it defines a function `before_writing`, that runs after the checks of the image.
 #   muster.allow-duplicates=A,B  labels and UUIDs of the image that other disks may have too
+#   muster.firmware=any  writes an image even if it has no boot loader for the firmware that has started the installer
+#   muster.drivers=A,B   `usb` and `mmc` make such disks visible. `mmc` is the default if there is no other disk.
 # and those in network-arguments.sh.
 #
 # A disk does not boot without the first mebibyte of the image. So this part is written last, when the rest is on the
@@ -35,17 +38,20 @@ set -euo pipefail
 package=linux-image-$debian_arch
 [ "${1:-}" != --virtual ] || { package=linux-image-cloud-$debian_arch; shift; }
 begin "${1:-$cache/installer}" $package "${@:2}" \
-    "$(cat "$(dirname "$0")"/{target,netboot,network-arguments,installer-checks}.sh)"
+    "$(cat "$(dirname "$0")"/{target,netboot,network-arguments,installer-checks,installer-uefi}.sh)"
 begin_target_initramfs $package
 . "$(dirname "$0")/netboot.sh"
 
 add_network "${@:2}"
 add_disk_drivers ext4 crc32c_generic vfat nls_{cp437,ascii}
-add_modules bonding 8021q
-cp "$(dirname "$0")"/{network-arguments,installer-checks}.sh "$root/etc/"
+add_modules bonding 8021q efivarfs mmc_block usb-storage uas $(drivers 'mmc/host|usb/host' | grep -E '^(sd|x|e)hci')
+# These would add disks and change the names of others, so they are loaded only on request.
+mkdir "$root/lib/optional"
+find "$root/lib/modules" -regextype egrep -regex '.*/(mmc_block|usb-storage|uas)\.ko' -exec mv -t "$root/lib/optional" {} +
+cp "$(dirname "$0")"/{network-arguments,installer-checks,installer-uefi}.sh "$root/etc/"
 # busybox cannot change a GPT, finds only the first file system with a label, makes only FAT32, and unpacks slowly.
-unpack "$work/tools" fdisk util-linux dosfstools pigz libblkid1 libuuid1 $(libraries_of fdisk)
-add_programs $(find "$work/tools" -regextype egrep -regex '.*bin/(sfdisk|blkid|partx|mkfs.fat|pigz)')
+unpack "$work/tools" fdisk util-linux dosfstools pigz efibootmgr libblkid1 libuuid1 $(libraries_of fdisk efibootmgr)
+add_programs $(find "$work/tools" -regextype egrep -regex '.*bin/(sfdisk|blkid|partx|mkfs.fat|pigz|efibootmgr)')
 
 cat >"$root/init" <<'INIT'
 #!/bin/busybox sh
@@ -53,6 +59,7 @@ cat >"$root/init" <<'INIT'
 . /etc/fetch.sh
 . /etc/network-arguments.sh
 . /etc/installer-checks.sh
+. /etc/installer-uefi.sh
 
 image=$(argument muster.image)
 bases=$(argument muster.urls | tr , ' ')
@@ -66,9 +73,11 @@ allowed_duplicates=$(arguments muster.allow-duplicates | paste -s -d ,)
 # The length of the partition for cloud-init, in units of 512 bytes.
 SEED=$((34 * 2048))
 
-partial=
+partial= note=
 labels=${seed:+CIDATA cidata}
 query=${token:+?token=$token}
+
+before_writing() { :; }
 
 # again REASON: restarts the machine, because the next attempt may succeed. The cluster limits the attempts. A disk
 # that is not complete is made unbootable first.
@@ -90,6 +99,7 @@ disks() {
     for path in /sys/block/*/device; do
         path=${path%/device}
         device=/dev/${path##*/} size=$(cat "$path/size")
+        case $device in /dev/mmcblk*boot*) continue ;; esac
         # The single paths of a multipath disk are listed here too, but have no device.
         [ -b "$device" ] && [ "$size" -gt 0 ] || continue
         wwid=$(cat "$path/wwid" "$path/device/wwid" "$path/serial" 2>/dev/null | head -n 1 | tr -s ' ' _)
@@ -97,6 +107,13 @@ disks() {
         set -- $((size / 1953125)) GB $(cat "$path/device/model" 2>/dev/null) $wwid
         echo "$device ($*)"
     done
+}
+
+# allow_drivers NAME…: lets `load_drivers` load these optional drivers.
+allow_drivers() {
+    for name; do mv "/lib/optional/$name.ko" /lib/modules/*/kernel 2>/dev/null; done
+    driven=
+    load_drivers
 }
 
 # wait_for_disks: sets $there to the list of disks.
@@ -109,6 +126,27 @@ wait_for_disks() {
         sleep 3
         load_drivers
     done
+}
+
+find_disks() {
+    case $(argument muster.drivers) in *usb*) allow_drivers usb-storage uas ;; esac
+    case $(argument muster.drivers) in *mmc*) allow_drivers mmc_block ;; esac
+    wait_for_disks
+    if [ -z "$there" ] && [ -n "$(ls /sys/bus/mmc/devices 2>/dev/null)" ]; then
+        allow_drivers mmc_block
+        wait_for_disks
+    fi
+}
+
+# Prints how this machine can boot a disk: BIOS, UEFI, or any if its UEFI also has entries for legacy boot.
+find_firmware() {
+    if [ ! -d /sys/firmware/efi ]; then
+        echo BIOS
+    elif /sbin/efibootmgr --verbose 2>/dev/null | grep 'BBS(' >/dev/null; then
+        echo any
+    else
+        echo UEFI
+    fi
 }
 
 # choose_disk: sets $disk, and $part for the names of its partitions. It never guesses which disk to overwrite.
@@ -190,6 +228,18 @@ add_seed() {
     umount /mnt || fail "cannot unmount $partition"
 }
 
+add_boot_entry() {
+    local PATH="$PATH:/sbin" number loader
+    number=$(esp_number)
+    [ -d /sys/firmware/efi ] && [ -n "$number" ] || return 0
+    blockdev --rereadpt "$disk"
+    until_there "$part$number" && mount -t vfat -o ro "$part$number" /mnt || return 1
+    loader=$(uefi_loader /mnt)
+    umount /mnt
+    [ -n "$loader" ] && replace_uefi_entry "$disk" "$number" "$loader" || return 1
+    efibootmgr --verbose | sed 's/^/MUSTER-UEFI /'
+}
+
 [ -n "$bases" ] || again "the kernel argument muster.urls is missing; add it to the bootenv"
 connect || again "the network does not work"
 [ -n "$image" ] || fail "the kernel argument muster.image is missing; add it to the bootenv"
@@ -199,11 +249,14 @@ for file in $files $seed $script; do
     mkdir -p "/tmp/files/$(dirname "$file")"
     mv /tmp/answer "/tmp/files/$file"
 done
-wait_for_disks
+[ ! -d /sys/firmware/efi ] || mount -t efivarfs efivarfs /sys/firmware/efi/efivars
+firmware=$(argument muster.firmware "$(find_firmware)")
+find_disks
 [ -z "$script" ] || . "/tmp/files/$script"
 choose_disk
 cd /tmp
 check_image
+before_writing
 
 echo "MUSTER-INSTALL ${image%%\?*} to $disk"
 if ! fetch write; then
@@ -218,9 +271,10 @@ echo "MUSTER-WRITTEN ${image%%\?*}, SHA-256 $sum"
 mkdir /mnt
 [ -z "$files" ] || add_files
 [ -z "$seed" ] || add_seed
+add_boot_entry || note=" The UEFI boot entry could not be added; check it in the firmware."
 sync
 partial=
-anywhere "report$query" --post-data "installed $sum" || again "no node accepted the report of the finished install"
+anywhere "report$query" --post-data "installed $sum$note" || again "no node accepted the report of the finished install"
 echo "MUSTER-REPORTED $from"
 reboot -f
 INIT

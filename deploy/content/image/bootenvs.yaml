@@ -6,12 +6,13 @@ system: image
 kernel_args: >-
   muster.image=/media/{{ medium.name }}/disk.img.gz
   muster.urls={{ machine.urls | join(sep=",") }} muster.token={{ machine.token }} muster.script=choose-disk.sh
-  muster.seed=meta-data,user-data,{{ "" if params.network or params["network-hook"] else "var/lib/cloud/seed/nocloud/" }}network-config
+  muster.seed=meta-data,user-data,{{ "" if medium.facts.suite else "seed/vendor-data," }}{{ "" if params.network or params["network-hook"] else "var/lib/cloud/seed/nocloud/" }}network-config
   {% if medium.facts.suite %}muster.files=boot/grub/grub.cfg {% endif -%}
   {% include "common/initrd-args" %}
 files:
   - {path: choose-disk.sh, template: image/choose-disk.sh}
   - {path: user-data, template: image/user-data}
+  - {path: seed/vendor-data, template: image/vendor-data}
   - {path: network-config, template: image/network-config}
   - {path: boot/grub/grub.cfg, template: image/grub.cfg}
 checks: image/checks

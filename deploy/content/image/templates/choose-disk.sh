@@ -7,7 +7,9 @@
 muster_early || again "the script of param install-early has not succeeded"
 {%- endif %}
 wanted=$(set +o pipefail && muster_disks) || again "no disk was chosen"
-muster_confirm_install || again "no node has confirmed the install"
+before_writing() { muster_confirm_install || again "no node has confirmed the install"; }
+# Older installers do not call it.
+before_writing
 {%- if medium.facts.suite %}
 labels="$labels root"
 {%- endif %}

@@ -35,6 +35,40 @@ check_own_sources() {
     check_stops early-fails choose-disk
 }
 
+# The volume group has 10 free extents, and 510 once its partition has grown.
+check_lvm_growth() {
+    machine lvm
+    disk sda 8000
+    mkdir -p "$root/sys/block/sda/sda3"
+    echo 3 >"$root/sys/block/sda/sda3/partition"
+    ln -s sda/sda3 "$root/sys/block/sda3"
+    cat >>"$root/mocks" <<'END'
+findmnt() { echo /dev/mapper/vg-root; }
+lsblk() { echo lvm; }
+growpart() { echo growpart "$@" >>/commands; }
+lvm() {
+    case $* in
+        *vg_name*) echo '  vg' ;;
+        *pv_name*) echo '  /dev/sda3' ;;
+        *vg_free_count*) if grep -qs pvresize /commands; then echo '  510'; else echo '   10'; fi ;;
+        *) echo "$@" >>/commands ;;
+    esac
+}
+END
+    printf '#!/bin/sh\nfor script; do :; done\n. /mocks\n. "$script"\n' | install /dev/stdin "$root/bin/systemd-run"
+    : >"$root/etc/growroot-disabled"
+    inside "$1/seed/vendor-data" >&2
+    [ ! -e "$root/commands" ]
+    rm "$root/etc/growroot-disabled"
+    printf 'growpart:\n  mode: "off"\n' | install -D /dev/stdin "$root/etc/cloud/cloud.cfg"
+    inside "$1/seed/vendor-data" >&2
+    [ ! -e "$root/commands" ]
+    rm "$root/etc/cloud/cloud.cfg"
+    inside "$1/seed/vendor-data" >&2
+    has_lines "$root/commands" 'growpart /dev/sda 3' 'lvextend --resizefs --extents +500 /dev/mapper/vg-root'
+}
+
+check_lvm_growth "$1"
 echo 'again() { exit 1; }; . /files/choose-disk.sh' >choose-disk
 machine_for "$1" bios
 check_stops cancelled choose-disk

@@ -30,6 +30,7 @@ const SCRIPTS: &[(&str, &str)] = scripts![
     "discovery.sh",
     "image.sh",
     "installer-checks.sh",
+    "installer-uefi.sh",
     "installer.sh",
     "netboot.sh",
     "network-arguments.sh",

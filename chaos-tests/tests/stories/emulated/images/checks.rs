@@ -49,6 +49,22 @@ fn an_image_needs_a_disk_with_its_sector_size_and_enough_room() -> Result<()> {
 
 #[test]
 #[ignore = "needs the lab"]
+fn an_image_needs_a_boot_loader_for_the_firmware() -> Result<()> {
+    check(&[
+        ("firmware=BIOS", "boots only by UEFI"),
+        ("firmware=BIOS table=dos", "boots only by UEFI"),
+        ("firmware=BIOS boot_code=GRUB", "accepted"),
+        ("firmware=BIOS first_type=linux", "accepted"),
+        ("firmware=any", "accepted"),
+        ("boot_code=GRUB", "accepted"),
+        ("boot_code=GRUB first_type=linux", "boots only by BIOS"),
+        ("boot_code=GRUB table=dos first_type=c", "accepted"),
+        ("boot_code=GRUB first_type=linux firmware=any", "accepted"),
+    ])
+}
+
+#[test]
+#[ignore = "needs the lab"]
 fn labels_and_uuids_of_an_image_must_not_be_on_another_disk() -> Result<()> {
     check(&[
         ("other=LABEL=cloud", "accepted"),

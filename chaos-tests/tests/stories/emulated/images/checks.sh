@@ -4,6 +4,7 @@
 # shellcheck shell=dash disable=SC1090,SC2034 # The checks read the variables.
 PATH=$PATH:/sbin
 table=gpt image_sector_size=512 first_mebibyte=1 sector_size=512 disk_mebibytes=64 other='' allowed_duplicates='' seed=''
+firmware=UEFI first_type=uefi boot_code=''
 eval "$2"
 . "$1"
 
@@ -12,7 +13,7 @@ root_offset=$((12 * MIB - 4096))
 truncate -s 16M disk.img
 cat >layout <<LAYOUT
 label: $table
-start=$((first_mebibyte * MIB / image_sector_size)), size=2MiB
+start=$((first_mebibyte * MIB / image_sector_size)), size=2MiB, type=$first_type
 start=$((root_offset / image_sector_size)), size=2MiB, uuid=22222222-2222-4222-8222-222222222222
 LAYOUT
 {
@@ -20,6 +21,7 @@ LAYOUT
         mkfs.fat -n EFI -i 1234ABCD --offset $((first_mebibyte * 2048)) disk.img 2048 &&
         mke2fs -qF -L 'cloud root' -U 11111111-1111-4111-8111-111111111111 -E offset=$root_offset disk.img 2M
 } >&2 || exit 1
+printf %s "$boot_code" | dd of=disk.img conv=notrunc status=none
 
 # These stand in for the installer and the machine.
 image='disk.img?sha256=0' disk=/dev/sda there=/dev/sda sectors=$((disk_mebibytes * 2048)) labels=CIDATA

@@ -1,11 +1,11 @@
 //! A user brings an image of their own. The installer needs to know nothing about its file systems, and writes only
 //! to a disk about which there is no doubt.
 
-use anyhow::{Result, ensure};
-use muster_chaos::lab::machine::Firmware;
+use anyhow::{Context, Result, ensure};
+use muster_chaos::lab::machine::{Firmware, Machine};
 use serde_json::json;
 
-use super::{Site, has_all};
+use super::{STEP, Site, has_all};
 use crate::MAC;
 
 /// A qcow2 of 8 MiB with a GPT, numbered as in cloud images. Its partitions have nothing that could be mounted.
@@ -20,6 +20,15 @@ truncate -s 16M raw old
 printf 'g\nn\n1\n256\n+8M\nw\n' | fdisk --sector-size 4096 raw
 mke2fs -qF -b 4096 -L cloudimg-rootfs -E offset=1048576 raw 8M
 mke2fs -qF -L cloudimg-rootfs old";
+
+/// An image without boot code in its MBR, and a disk with data.
+const IMAGE_UEFI: &str = "
+truncate -s 8M raw
+printf 'label: gpt\nstart=2048,size=8192,type=U\n' | sfdisk --quiet raw
+mkfs.fat --offset 2048 raw 4096
+mmd -i raw@@1M ::EFI ::EFI/BOOT ::EFI/ubuntu
+for loader in BOOT/BOOTX64.EFI ubuntu/shimx64.efi; do mcopy -i raw@@1M key.pub ::EFI/$loader; done
+head -c 64M /dev/urandom | tee before >used";
 
 #[test]
 #[ignore = "needs the lab"]
@@ -116,6 +125,65 @@ mod long {
             let found =
                 site.shell("cmp -i 1M -n 8M raw new-4kn; blkid --probe --offset 93M new-4kn")?;
             has_all(&found, &[" LABEL=\"CIDATA\"", "BLOCK_SIZE=\"4096\""])
+        })
+    }
+
+    #[test]
+    #[ignore = "needs the lab"]
+    fn a_uefi_image_leaves_a_bios_machine_its_disk_and_gets_a_boot_entry() -> Result<()> {
+        Site::run(|site| {
+            site.shell(IMAGE_UEFI)?;
+            site.add(&format!("image --disk {}", site.file("raw").display()))?;
+            let report = site.install(Firmware::Bios, &["used"], "failed")?;
+            has_all(&report, &["boots only by UEFI", "Nothing was erased"])?;
+            site.shell("cmp before used")?;
+
+            site.muster("machines install web1 --bootenv image")?;
+            let mut machine = site.start(Firmware::Uefi, &["used"])?;
+            machine.wait_off(STEP)?;
+            let console = machine.serial();
+            let number_after = |start: &str, text: &str| {
+                let (_, rest) = text.split_once(start)?;
+                rest.get(..4).map(str::to_owned)
+            };
+            let entry = machine.lines_with(&["Installed by Muster"]).concat();
+            has_all(&console, &[r"\EFI\ubuntu\shimx64.efi"])?;
+            let network = number_after("BootCurrent: ", &console).context("no current entry")?;
+            let disk = number_after("Boot", &entry).context("no new entry")?;
+            has_all(&console, &[&format!("BootOrder: {network},{disk}")])
+        })
+    }
+
+    #[test]
+    #[ignore = "needs the lab"]
+    fn usb_disks_are_seen_only_on_request_and_emmc_if_it_is_alone() -> Result<()> {
+        Site::run(|site| {
+            add(site)?;
+            let drive = |name| {
+                format!(
+                    "file={},format=raw,if=none,id={name}",
+                    site.file(name).display()
+                )
+            };
+            site.disk("card", 128)?;
+            site.disk("stick", 64)?;
+            let devices = format!(
+                "-drive {} -device sdhci-pci -device sd-card,drive=card -drive {} -device qemu-xhci -device usb-storage,drive=stick",
+                drive("card"),
+                drive("stick"),
+            );
+            let install = || {
+                site.muster("machines install web1 --bootenv image")?;
+                let devices: Vec<&str> = devices.split(' ').collect();
+                Machine::start(site.cluster.lab(), Firmware::Bios, MAC, &devices)?
+                    .wait_off(STEP)?;
+                site.report()
+            };
+            has_all(&install()?, &["installed"])?;
+            site.shell("cmp -i 1M -n 5M raw card")?;
+            site.set("install-kernel-args", "muster.drivers=usb")?;
+            has_all(&install()?, &["/dev/sda size=0.067GB"])?;
+            site.shell("cmp -n 64M stick /dev/zero").map(drop)
         })
     }
 
