@@ -632,3 +632,16 @@ fn a_new_built_in_name_leaves_the_param_of_the_site_alone() {
         user.check("machines get a-1", 0, " install-interface: eno1");
     }
 }
+
+#[test]
+fn a_mere_word_in_an_old_pack_does_not_give_it_the_param_of_the_site() {
+    let (user, _site) = logged_in();
+    let site = "{kind: content, name: common, version: 1.0.0, description: Uses no repositories}\n---\n\
+        {kind: machine, name: a-1, macs: ['52:54:00:00:00:01'], params: {repositories: epel}}";
+    apply(&user, site, 0, "");
+    user.check(
+        "content upgrade --yes",
+        0,
+        "is called `muster-repositories`",
+    );
+}

@@ -186,7 +186,7 @@ pub async fn avoid_site_names(
             .get(&pack.name)
             .is_some_and(|new| new.version != pack.version)
     };
-    let known = words_in(catalogs.installed.iter().filter(is_replaced));
+    let known = params_read_by(catalogs.installed.iter().filter(is_replaced));
     let of_site = words_in(
         taken
             .0
@@ -229,8 +229,23 @@ pub async fn avoid_site_names(
 /// All that may be the name of a param in these objects.
 fn words_in(objects: impl Iterator<Item = impl serde::Serialize>) -> BTreeSet<String> {
     let text = serde_json::json!(objects.collect::<Vec<_>>()).to_string();
-    let words = text.split(|sign: char| !sign.is_alphanumeric() && !"_-".contains(sign));
+    let words = text.split(ends_name);
     words.map(str::to_owned).collect()
+}
+
+/// The names that these packs read as `params.NAME` or `params["NAME"]`.
+fn params_read_by<'a>(packs: impl Iterator<Item = &'a Content>) -> BTreeSet<String> {
+    let text = serde_json::json!(packs.collect::<Vec<_>>()).to_string();
+    let uses = ["params.", r#"params[\""#]
+        .into_iter()
+        .flat_map(|start| text.split(start).skip(1));
+    uses.filter_map(|rest| rest.split(ends_name).next())
+        .map(str::to_owned)
+        .collect()
+}
+
+fn ends_name(sign: char) -> bool {
+    !sign.is_alphanumeric() && !"_-".contains(sign)
 }
 
 /// Whether a machine or a profile that the user may read has this param.
