@@ -172,6 +172,7 @@ description: The certificates of the site's CAs in PEM, as a list or as one text
 schema:
   description: one or more certificates in PEM, with no other text
   type: [array, string]
+  format: pem-certificates
   pattern: &pem '^\s*(-----BEGIN CERTIFICATE-----\r?\n([A-Za-z0-9+/=]+\r?\n)+-----END CERTIFICATE-----\s*)*$'
   items: {description: "a certificate in PEM, with no other text", type: string, pattern: *pem}
   examples:
@@ -209,7 +210,7 @@ schema:
       key:
         description: a public OpenPGP key, as `gpg --export --armor` prints it
         type: string
-        pattern: '^\s*-----BEGIN PGP PUBLIC KEY BLOCK-----\r?\n([^\r\n]*\r?\n)+-----END PGP PUBLIC KEY BLOCK-----\s*$'
+        pattern: '^[ \r\n]*-----BEGIN PGP PUBLIC KEY BLOCK-----\r?\n([^\r\n]*\r?\n)+-----END PGP PUBLIC KEY BLOCK-----\s*$'
       suite: &part
         description: one word such as stable or main, or a folder such as ./
         type: string

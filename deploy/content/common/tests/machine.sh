@@ -10,6 +10,7 @@ machine() {
     cp "$cache/payload/busybox" "$root/bin/"
     chroot "$root" /bin/busybox --install -s /bin
     : >"$root/dev/null"
+    echo 'VERSION_ID="9.6"' >"$root/etc/os-release"
     printf '#!/bin/sh\nprintf "%%s\\n" "$@" >/grubby\n' >"$root/bin/grubby"
     mkdir -p "$root/etc/ssl/certs"
     printf '#!/bin/sh\n: >/etc/ssl/certs/ca-certificates.crt\n' | tee "$root/bin/update-ca-trust" >"$root/bin/update-ca-certificates"
@@ -18,6 +19,7 @@ machine() {
 curl() {
     for url; do :; done
     case $url in
+        */repomd.xml) [ ! -e /files/no-repository ] ;;
         https:*) cat "/files/${url##*/}" ;;
         */meta-data) meta_data ;;
         *) printf '%s\n' "$*" >>/reports ;;

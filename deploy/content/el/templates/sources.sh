@@ -46,3 +46,6 @@ muster_secret proxy-credentials >proxy-credentials
 . ./proxy-credentials
 sed -i "s| --proxy='https*://|&$proxy_login@|" sources.ks
 {%- endif %}
+{%- if params.repositories %}
+{% include "el/repository-checks.sh" %}
+{%- endif %}

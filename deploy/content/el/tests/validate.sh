@@ -107,6 +107,13 @@ for rendering; do
         rm "$root"/tmp/{anaconda,packaging}.log
     fi
 
+    if [[ $rendering = *-repositories ]]; then
+        machine_for "$rendering" bios
+        : >"$root/files/no-repository"
+        check_failure pre onerror 'no repository at https://tools.example.org/rpm/9\.'
+        [ ! -e "$root/tmp/muster/disks.ks" ]
+    fi
+
     [[ $rendering = *-full ]] || continue
     machine_for "$rendering" bios
     udev sda ID_FS_TYPE=isw_raid_member

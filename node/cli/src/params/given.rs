@@ -66,6 +66,9 @@ impl Given {
                 password => crypt(&password)?,
             },
         };
+        if schema["format"] == "pem-certificates" && !is_yaml(&text) && !text.trim().is_empty() {
+            return certificates(&text);
+        }
         let refused = |error: ssh_keys::KeyError| Error::Usage(error.to_string());
         if ssh_keys::is_private(&text) && is_list {
             return Err(refused(ssh_keys::KeyError::Private));
@@ -81,6 +84,21 @@ impl Given {
         }
         typed(&text, schema)
     }
+}
+
+/// The certificates in a PEM file, without the comments, attributes and keys around them.
+fn certificates(text: &str) -> Result<Value, Error> {
+    const HEADER: &str = "-----BEGIN CERTIFICATE-----";
+    const FOOTER: &str = "-----END CERTIFICATE-----";
+    let blocks = text.split(HEADER).skip(1).map(|block| {
+        let (body, _) = block.split_once(FOOTER)?;
+        let body: Vec<&str> = body.split_whitespace().collect();
+        Some(format!("{HEADER}\n{}\n{FOOTER}\n", body.join("\n")))
+    });
+    let found: Option<Vec<String>> = blocks.collect();
+    found.filter(|found| !found.is_empty()).map(Value::from).ok_or_else(|| {
+        Error::Usage("this has no certificate in PEM, or one that is cut off; name the whole file with `-f FILE`".to_owned())
+    })
 }
 
 /// The lines of a text, without empty ones and comments.
@@ -177,6 +195,30 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+
+    #[test]
+    fn a_pem_file_gives_its_certificates_and_nothing_else() {
+        let pem = "-----BEGIN CERTIFICATE-----\nAAAA\nBB==\n-----END CERTIFICATE-----\n";
+        let read = |text: String| {
+            let given = Given {
+                value: Some(text),
+                file: None,
+                ask: false,
+            };
+            given.read(
+                "ca-certificates",
+                &json!({"type": "array", "format": "pem-certificates"}),
+            )
+        };
+        let key = pem.replace("CERTIFICATE", "PRIVATE KEY");
+        let bundle = format!(
+            "# Site\n{pem}Bag Attributes\n{}{key}",
+            pem.replace('\n', " \r\n")
+        );
+        assert_eq!(read(bundle).unwrap(), json!([pem, pem]));
+        assert!(read(key).is_err());
+        assert!(read(pem.replace("END", "")).is_err());
+    }
 
     #[test]
     fn a_value_loses_nothing_of_what_was_typed() {

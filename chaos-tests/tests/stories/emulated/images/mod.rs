@@ -4,6 +4,7 @@ mod checks;
 mod debian;
 mod memtest;
 mod own;
+mod repository;
 mod rescue;
 mod user_data;
 
