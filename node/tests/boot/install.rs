@@ -3,7 +3,7 @@
 mod final_file;
 mod named_initrds;
 
-use crate::support::{MAC, Site, UUID, until};
+use crate::support::{MAC, Site, UUID, propose_as, until};
 use muster_storage::Command;
 use muster_storage::model::{Install, InstallPhase, Step};
 use uuid::Uuid;
@@ -84,6 +84,28 @@ async fn script_is_served_when_its_attempt_is_committed() {
     assert!(script.contains(rule), "{script}");
     // Read again in the same boot.
     assert_eq!(token(&script), token(&self::script(&site).await));
+}
+
+#[tokio::test]
+async fn a_rule_installs_no_machine_whose_answer_file_is_broken() {
+    let site = site().await;
+    site.apply(r#"{"template": {"name": "seed", "contents": "{# muster: format=yaml #}a: [1"}}"#)
+        .await;
+    let command = Command::OrderInstall {
+        machine: machine(),
+        bootenv: "deb".into(),
+        attempts: None,
+    };
+    propose_as(&site.cluster, "rule:new", command).await;
+    let held = script(&site).await;
+    assert!(
+        held.contains("not valid YAML") && !held.contains("vmlinuz"),
+        "{held}"
+    );
+
+    site.apply(r#"{"template": {"name": "seed", "contents": "{# muster: format=yaml #}a: [1]"}}"#)
+        .await;
+    assert!(script(&site).await.contains("vmlinuz"));
 }
 
 #[tokio::test]

@@ -124,13 +124,15 @@ fn cloud_init_reads_both_what_a_hook_adds_and_what_muster_sets() {
     assert_eq!(answers["user-data"]["runcmd"], json!(["first"]));
     assert!(answers["user-data"]["users"][0]["ssh_authorized_keys"].is_array());
 
-    let hook = "packages: [git]\nwrite_files: [{path: /a, permissions: 0644}]";
+    let hook =
+        "\u{feff}users: [default]\npackages: [git]\nwrite_files: [{path: /a, permissions: 0644}]";
     assert_eq!(install(&site, "image", params, hook), None);
     let config = read_by_cloud_init(&site, "image/user-data");
     assert!(
         config["users"][0]["ssh_authorized_keys"].is_array(),
         "{config}"
     );
+    assert_eq!(config["users"][1], "default");
     assert_eq!(config["write_files"][0]["permissions"], 0o644);
 }
 

@@ -41,8 +41,28 @@ pub fn repeated_keys_below(root: &YamlNode, name: &str) -> Option<YamlNode> {
     let (_, inner) = pairs
         .iter_mut()
         .rfind(|(key, _)| key.text() == Some(name))?;
-    *inner = repeated_keys(inner)?;
+    let mut answers = inner.pairs()?.to_vec();
+    // The installer's default for this depends on the hook's `authorized-keys`.
+    drop_own_setting(&mut answers, "ssh", "allow-pw", |_| true);
+    // Without packages, an install can do without the hook's mirror.
+    if inner.get("packages").is_none() {
+        drop_own_setting(&mut answers, "apt", "fallback", chooses_mirror);
+    }
+    *inner = repeated_keys(&YamlNode::new(inner.line, YamlValue::Map(answers)))?;
     Some(YamlNode::new(root.line, YamlValue::Map(pairs)))
+}
+
+/// Removes a setting from the first map of this name, which is Muster's, if a later one has a key that displaces it.
+fn drop_own_setting(answers: &mut [Pair], name: &str, setting: &str, displaces: fn(&Pair) -> bool) {
+    let mut maps = answers
+        .iter_mut()
+        .filter(|(key, _)| key.text() == Some(name));
+    let Some((_, own)) = maps.next() else { return };
+    if maps.any(|(_, later)| later.pairs().unwrap_or_default().iter().any(displaces)) {
+        let mut kept = own.pairs().unwrap_or_default().to_vec();
+        kept.retain(|(key, _)| key.text() != Some(setting));
+        *own = YamlNode::new(own.line, YamlValue::Map(kept));
+    }
 }
 
 fn merge_pairs(pairs: &[Pair]) -> Vec<Pair> {

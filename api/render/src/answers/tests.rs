@@ -95,6 +95,33 @@ fn a_merge_keeps_spellings_and_never_mixes_two_layouts() {
 }
 
 #[test]
+fn a_hook_with_its_own_mirror_or_ssh_keeps_the_defaults_of_the_installer() {
+    let text = whole(
+        Autoinstall,
+        "ssh: {allow-pw: false}\napt: {fallback: abort}\nssh: {install-server: true}\napt: {primary: [b]}",
+    );
+    let expected = whole(
+        Autoinstall,
+        "ssh:\n  install-server: true\napt:\n  primary:\n  - b",
+    );
+    assert_eq!(Autoinstall.merged(&text), Some(expected + "\n"));
+}
+
+#[test]
+fn a_second_hook_keeps_the_ssh_settings_of_the_first() {
+    let text = whole(
+        Autoinstall,
+        "ssh: {allow-pw: true}\nssh: {allow-pw: false}\nssh: {install-server: true}",
+    );
+    assert!(
+        Autoinstall
+            .merged(&text)
+            .unwrap()
+            .contains("allow-pw: false")
+    );
+}
+
+#[test]
 fn a_user_whom_both_sides_name_gets_the_keys_of_both() {
     let text = whole(
         CloudConfig,

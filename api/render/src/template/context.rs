@@ -214,6 +214,7 @@ impl RenderContext<'_> {
             let digest = Sha256::of(cluster.ca_pem.as_bytes());
             variables.insert("ca_sha256".to_owned(), digest.to_string().into());
         }
+        variables.insert("cluster_schema".to_owned(), state.schema().into());
         if let Some(ipv6) = self.ipv6_value(state) {
             variables.insert("ipv6".to_owned(), ipv6);
         }

@@ -76,7 +76,11 @@ pub(super) fn render_here(
 impl Running {
     /// Renders a template in this format, or else in the one that it declares.
     fn render_as(&self, name: &str, format: Option<&str>) -> Result<String, Problem> {
-        let text = self.render(&What::Named(name.to_owned()))?;
+        let mut text = self.render(&What::Named(name.to_owned()))?;
+        // Within another file, the byte-order mark of a hook would become part of its first word.
+        if self.depth.get() > 0 && text.starts_with('\u{feff}') {
+            text.remove(0);
+        }
         let format = format
             .or(self.templates.format_of(name))
             .map(AnswerFormat::named);

@@ -15,11 +15,14 @@ use super::reader::only_readable;
 pub(super) fn rights_of(state: &State, job: &Job) -> Option<Rights> {
     let name = &state.user_of_job(job).0;
     // A discovery rule is no user. It acts for the site.
-    let is_rule = name.starts_with("rule:") && state.user(name).is_none();
-    match name == ADMIN || is_rule {
+    match name == ADMIN || is_discovery_rule(state, name) {
         true => Some(Rights::of_root()),
         false => Rights::of_user(state, name),
     }
+}
+
+pub(super) fn is_discovery_rule(state: &State, actor: &str) -> bool {
+    actor.starts_with("rule:") && state.user(actor).is_none()
 }
 
 /// The IPv4 address of a machine, or else its IPv6 address.

@@ -16,6 +16,7 @@ use muster_types::writes::{InTemplate, RenderFailure};
 
 use super::context::MEDIUM;
 use super::inspection::{Inspection, NEVER_REPORTS};
+use super::others::is_discovery_rule;
 use super::{Job, NodeView, Problem, RenderContext, Sources, What};
 use crate::kernel::Loaders;
 use crate::machine_token;
@@ -40,7 +41,7 @@ pub struct Case {
     texts: Vec<Text>,
     /// What checks its kernel arguments, if they are among the texts.
     loaders: Option<Loaders>,
-    /// Whether its files are parsed. At a boot they are not, so that a forced install goes on.
+    /// Whether its files are parsed. At most boots they are not, so that a forced install goes on.
     inspects: bool,
     /// Whether its install ends only by a report.
     needs_report: bool,
@@ -292,6 +293,10 @@ impl<'a> Overlay<'a> {
         let mut case = self.texts(machine, node, nodes, keyring)?;
         case.texts
             .retain(|text| text.place.starts_with(FILES) || text.place == CHECKS);
+        // Such an install had no request at which its files could be parsed, and nobody has forced it.
+        let install = self.state.install(machine.uuid);
+        case.inspects =
+            install.is_some_and(|install| is_discovery_rule(self.state, &install.ordered_by.0));
         Some(case)
     }
 

@@ -191,9 +191,13 @@ impl Site {
 }
 
 async fn propose(cluster: &Cluster, command: Command) -> Outcome {
+    propose_as(cluster, "test", command).await
+}
+
+pub async fn propose_as(cluster: &Cluster, actor: &str, command: Command) -> Outcome {
     let proposal = Proposal {
         request: RequestId(Uuid::new_v4()),
-        actor: Actor("test".to_owned()),
+        actor: Actor(actor.to_owned()),
         origin: None,
         if_match: None,
         overridden: Vec::new(),

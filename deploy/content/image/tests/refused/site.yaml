@@ -7,8 +7,3 @@ params:
   install-passphrase: seven-green-herons
   secure-boot: true
   boot-order: disk
-  packages-hook: my-users
----
-kind: template
-name: my-users
-contents: "users: [default]"
