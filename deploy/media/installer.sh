@@ -109,11 +109,10 @@ disks() {
     done
 }
 
-# allow_drivers NAME…: lets `load_drivers` load these optional drivers.
+# allow_drivers NAME…: loads these optional drivers. An MMC device has no file `modalias` for `load_drivers`.
 allow_drivers() {
     for name; do mv "/lib/optional/$name.ko" /lib/modules/*/kernel 2>/dev/null; done
-    driven=
-    load_drivers
+    modprobe -qa "$@"
 }
 
 # wait_for_disks: sets $there to the list of disks.
