@@ -16,7 +16,7 @@ use crate::site::{Site, machine};
 const OTHERS: &str = "
     bus=pci0/usb1/1-1 disk sda 9000000 serial=STICK
     disk sdr 100 removable=1; disk sds 0; disk sdt 100 ro=1; disk sr0 100; disk pmem0 100; disk mmcblk0boot0 4
-    disk nvme0c0n1 1920383 device/serial=FAST
+    disk nvme0c0n1 1920383 device/serial=FAST hidden=1
     for name in loop0 zram0 md127 dm-0; do disk $name 100; rmdir $root/sys/block/$name/device; done";
 
 const ONE: &str = "disk vda 8589 serial=ONLY";
