@@ -166,6 +166,8 @@ class Node:
         site["bootenv"].update(kernel="debian/vmlinuz", initrds=[], kernel_args="quiet", installs=True)
         site["bootenv"].update(files=[{"path": "preseed.cfg", "template": "preseed"}])
         site["machine"].update(bootenv="local", profiles=["web"], params={"timezone": "UTC"}, labels={"rack": "r1"})
+        # The example has the name of a built-in pack, and must not be older than that.
+        site["content"].update(version="99.0.0")
         site["param"].update(schema=None)
         site["reservation"].update(dict.fromkeys(["mac", "client_id", "uuid", "circuit_id", "remote_id"]))
         site["subnet"].update(pools=["10.77.0.100-10.77.0.199"], classes=[{"name": "all"}])
