@@ -17,6 +17,7 @@ machine() {
     chmod +x "$root"/bin/{grubby,update-ca-*}
     cat >"$root/mocks" <<'END'
 curl() {
+    local url
     for url; do :; done
     case $url in
         */repomd.xml) [ ! -e /files/no-repository ] ;;

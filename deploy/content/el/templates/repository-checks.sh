@@ -4,7 +4,7 @@ has_repository() (
     release=$(sed -n 's/^VERSION_ID="\?\([0-9]*\).*/\1/p' /etc/os-release) || exit 0
     url=$(echo "$1" | sed "s/[$]releasever\b/$release/g; s/[$]basearch\b/$(uname -m)/g")
     case $url in *'$'*) exit 0 ;; esac
-    proxy=$(echo {{ params["http-proxy"] | default(value="") | shell }} | sed "s|://|&${proxy_login:+$proxy_login@}|")
+    proxy=$(echo {{ params["http-proxy"] | default(value="") | shell }} | sed "s|//|&${proxy_login:+$proxy_login@}|")
     for way in ${proxy:+"$proxy"} ""; do
         curl -fgsL -m 60 --retry 2 --proxy "$way" -o /dev/null "${url%/}/repodata/repomd.xml" && exit 0
     done
