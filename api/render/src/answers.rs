@@ -5,6 +5,7 @@
 mod cloud_init;
 mod kickstart;
 mod merge;
+mod preseed;
 #[cfg(test)]
 mod tests;
 mod yaml;
@@ -16,15 +17,17 @@ pub enum AnswerFormat {
     CloudConfig,
     Json,
     Kickstart,
+    Preseed,
     Toml,
     Yaml,
 }
 
-const NAMES: [(&str, AnswerFormat); 6] = [
+const NAMES: [(&str, AnswerFormat); 7] = [
     ("autoinstall", AnswerFormat::Autoinstall),
     ("cloud-config", AnswerFormat::CloudConfig),
     ("json", AnswerFormat::Json),
     ("kickstart", AnswerFormat::Kickstart),
+    ("preseed", AnswerFormat::Preseed),
     ("toml", AnswerFormat::Toml),
     ("yaml", AnswerFormat::Yaml),
 ];
@@ -75,6 +78,7 @@ impl AnswerFormat {
     pub fn check(self, text: &str) -> Vec<AnswerFault> {
         let checked = match self {
             Self::Kickstart => Ok(kickstart::check(text)),
+            Self::Preseed => Ok(preseed::check(text)),
             Self::Autoinstall => cloud_init::check_autoinstall(text),
             Self::CloudConfig => cloud_init::read(text).map(|_| Vec::new()),
             Self::Yaml => yaml::documents(text, yaml::Dialect::LibYaml).map(|_| Vec::new()),
@@ -91,7 +95,7 @@ impl AnswerFormat {
             Self::Autoinstall => {
                 merge::repeated_keys_below(&cloud_init::read(text).ok()??, cloud_init::AUTOINSTALL)?
             }
-            Self::Json | Self::Kickstart | Self::Toml | Self::Yaml => return None,
+            Self::Json | Self::Kickstart | Self::Preseed | Self::Toml | Self::Yaml => return None,
         };
         Some(format!("{}\n{}", cloud_init::HEADER, yaml::write(&root)?))
     }

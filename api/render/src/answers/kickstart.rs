@@ -17,6 +17,14 @@ const SECTIONS: [&str; 6] = [
 
 const INCLUDES: [&str; 2] = ["%include", "%ksappend"];
 
+/// The commands of pykickstart 3.78 for RHEL and Fedora. A later version may know more.
+const COMMANDS: &str = "auth authconfig authselect autopart autostep bootc bootloader btrfs cdrom clearpart cmdline \
+    device deviceprobe dmraid driverdisk eula fcoe firewall firstboot graphical group halt harddrive hmc ignoredisk \
+    install iscsi iscsiname keyboard lang liveimg logging logvol mediacheck method module mount multipath network nfs \
+    nvdimm ostreecontainer ostreesetup part partition poweroff raid rdp realm reboot repo reqpart rescue rhsm rootpw \
+    selinux services shutdown skipx snapshot sshkey sshpw stratisfs stratispool text timesource timezone updates url \
+    user vnc volgroup xconfig zerombr zfcp zipl";
+
 struct Section<'a> {
     line: usize,
     header: &'a str,
@@ -62,15 +70,24 @@ pub fn check(text: &str) -> Vec<AnswerFault> {
             }));
         } else if let Some(section) = &section {
             faults.extend(check_package(section, number, line));
-        } else if word.contains([':', '{', '[', '=', '@']) || ["-", "d-i"].contains(&word) {
-            faults.push(AnswerFault::fatal(
-                number,
-                "this is not a kickstart command",
-            ));
+        } else {
+            faults.extend(check_command(number, word));
         }
     }
     faults.extend(section.map(|section| section.unended()));
     faults
+}
+
+fn check_command(number: usize, word: &str) -> Option<AnswerFault> {
+    if word.contains([':', '{', '[', '=', '@']) || ["-", "d-i"].contains(&word) {
+        return Some(AnswerFault::fatal(
+            number,
+            "this is not a kickstart command",
+        ));
+    }
+    let problem = "the installer stops if it does not know this command; check its spelling";
+    let is_known = COMMANDS.split_whitespace().any(|command| command == word);
+    (!is_known).then(|| AnswerFault::doubt(number, problem))
 }
 
 /// The whole line counts as the name of a package, and the installer stops if it finds none.

@@ -66,44 +66,66 @@ fn drop_own_setting(answers: &mut [Pair], name: &str, setting: &str, displaces: 
 }
 
 fn merge_pairs(pairs: &[Pair]) -> Vec<Pair> {
-    merge_pairs_by(pairs, merge_values)
+    let groups = group_by_key(pairs).into_iter();
+    let merged = groups.filter_map(|(key, values)| {
+        Some((
+            key.clone(),
+            merge_values(key.text().unwrap_or_default(), &values)?,
+        ))
+    });
+    merged.collect()
 }
 
-fn merge_pairs_by(pairs: &[Pair], merge: fn(&str, &YamlNode, &YamlNode) -> YamlNode) -> Vec<Pair> {
-    let (mut merged, mut positions) = (Vec::<Pair>::new(), HashMap::new());
-    for (key, later) in pairs {
+/// Each key at its first place, with all of its values.
+fn group_by_key(pairs: &[Pair]) -> Vec<(&YamlNode, Vec<&YamlNode>)> {
+    let (mut groups, mut positions) = (Vec::<(&YamlNode, Vec<&YamlNode>)>::new(), HashMap::new());
+    for (key, value) in pairs {
         let name = key.text().filter(|name| *name != MERGE_KEY);
-        let position = name.map(|name| *positions.entry(name).or_insert(merged.len()));
-        match name.zip(position.and_then(|position| merged.get_mut(position))) {
-            Some((name, (_, earlier))) => *earlier = merge(name, earlier, later),
-            None => merged.push((key.clone(), later.clone())),
+        let position = name.map(|name| *positions.entry(name).or_insert(groups.len()));
+        match position.and_then(|position| groups.get_mut(position)) {
+            Some((_, values)) => values.push(value),
+            None => groups.push((key, vec![value])),
         }
     }
-    merged
+    groups
 }
 
-fn merge_values(name: &str, earlier: &YamlNode, later: &YamlNode) -> YamlNode {
-    let value = match (earlier.pairs(), later.pairs()) {
-        _ if name == REPLACED => return later.clone(),
-        _ if name == "users" => {
-            YamlValue::List(merge_users(&[as_items(earlier), as_items(later)].concat()))
-        }
+/// One value for all that a key has. None if it has none.
+fn merge_values(name: &str, values: &[&YamlNode]) -> Option<YamlNode> {
+    let last = *values.last()?;
+    let lists = values.iter().map(|value| as_items(value));
+    let value = match name {
+        _ if values.len() == 1 || name == REPLACED => return Some(last.clone()),
+        "users" => YamlValue::List(merge_users(lists.flatten())),
+        _ if JOINED.contains(&name) => YamlValue::List(lists.flatten().cloned().collect()),
         _ if JOINED_BACKWARDS.contains(&name) => {
-            YamlValue::List([as_items(later), as_items(earlier)].concat())
+            YamlValue::List(lists.rev().flatten().cloned().collect())
         }
-        (Some(earlier), Some(later)) if name == "apt" && later.iter().any(chooses_mirror) => {
-            let kept = earlier.iter().filter(|pair| !chooses_mirror(pair));
-            YamlValue::Map(merge_pairs(&kept.chain(later).cloned().collect::<Vec<_>>()))
-        }
-        _ if JOINED.contains(&name) => {
-            YamlValue::List([as_items(earlier), as_items(later)].concat())
-        }
-        (Some(earlier), Some(later)) => YamlValue::Map(merge_pairs(&[earlier, later].concat())),
-        // A loop over nothing leaves such a key.
-        (Some(_), None) if later.is_null() => return earlier.clone(),
-        _ => return later.clone(),
+        _ => match last_maps(values).as_slice() {
+            [] => return Some(last.clone()),
+            maps if name == "apt" => YamlValue::Map(merge_pairs(&with_last_mirror(maps))),
+            maps => YamlValue::Map(merge_pairs(&maps.concat())),
+        },
     };
-    YamlNode::new(later.line, value)
+    Some(YamlNode::new(last.line, value))
+}
+
+/// The maps that no later text or list replaces. An empty value replaces none, because a loop over nothing leaves one.
+fn last_maps<'a>(values: &[&'a YamlNode]) -> Vec<&'a [Pair]> {
+    let filled = values.iter().rev().filter(|value| !value.is_null());
+    let mut maps: Vec<_> = filled.map_while(|value| value.pairs()).collect();
+    maps.reverse();
+    maps
+}
+
+/// The pairs of these maps. Only the last map that chooses a mirror keeps its keys for that.
+fn with_last_mirror(maps: &[&[Pair]]) -> Vec<Pair> {
+    let chooser = maps.iter().rposition(|map| map.iter().any(chooses_mirror));
+    let kept = maps.iter().enumerate().flat_map(|(position, map)| {
+        map.iter()
+            .filter(move |pair| chooser == Some(position) || !chooses_mirror(pair))
+    });
+    kept.cloned().collect()
 }
 
 fn chooses_mirror((key, _): &Pair) -> bool {
@@ -111,15 +133,15 @@ fn chooses_mirror((key, _): &Pair) -> bool {
 }
 
 /// Each user once. Of two entries with one name, cloud-init would take the SSH keys of only the first.
-fn merge_users(users: &[YamlNode]) -> Vec<YamlNode> {
+fn merge_users<'a>(users: impl Iterator<Item = &'a YamlNode>) -> Vec<YamlNode> {
     let unnamed = YamlNode::new(0, YamlValue::List(Vec::new()));
-    let by_name = users
-        .iter()
-        .map(|user| (user.get("name").unwrap_or(&unnamed).clone(), user.clone()));
-    let merged = merge_pairs_by(&by_name.collect::<Vec<_>>(), |_, earlier, later| {
-        merge_values("", earlier, later)
-    });
-    merged.into_iter().map(|(_, user)| user).collect()
+    let by_name: Vec<Pair> = users
+        .map(|user| (user.get("name").unwrap_or(&unnamed).clone(), user.clone()))
+        .collect();
+    let groups = group_by_key(&by_name).into_iter();
+    groups
+        .filter_map(|(_, entries)| merge_values("", &entries))
+        .collect()
 }
 
 /// A single value, as in `users: default`, is one item.

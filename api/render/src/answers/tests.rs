@@ -4,7 +4,7 @@ use rand::rngs::StdRng;
 use rand::{RngExt as _, SeedableRng as _};
 use serde_json::{Map, Value, json};
 
-use super::AnswerFormat::{Autoinstall, CloudConfig, Json, Kickstart, Toml, Yaml};
+use super::AnswerFormat::{Autoinstall, CloudConfig, Json, Kickstart, Preseed, Toml, Yaml};
 use super::yaml::{Dialect, YamlNode, documents};
 use super::*;
 
@@ -37,6 +37,8 @@ fn what_certainly_fails_is_refused_at_its_line_and_not_quoted() {
         (Kickstart, "%packages\nrepo --name=hush\n%end", 2),
         (Kickstart, "text\nhush: [1]", 2),
         (Kickstart, "text\n%post\nhush", 2),
+        (Preseed, "d-i a/b string \\\n  c\nmounts: [hush]", 3),
+        (Preseed, "# a\n  # hush", 2),
     ] {
         let faults = format.check(&whole(format, text));
         assert!(
@@ -53,6 +55,10 @@ fn what_installers_take_passes_unchanged() {
         (CloudConfig, "a: &x {b: !!binary eA==}\nc: {<<: *x}"),
         (Autoinstall, "kernel: {flavor: hwe}\nsnaps:"),
         (
+            Preseed,
+            "# note\nd-i a/b note\r\nd-i a/c \\\n string \\\n x\n\nd-i a/b seen true",
+        ),
+        (
             Kickstart,
             "%packages\n@Server with GUI\n-iwl* # no radio\n%end\nrepo --name=a\n%addon kdump\n%end\n%packages\n%end",
         ),
@@ -68,6 +74,32 @@ fn what_installers_take_passes_unchanged() {
             "{text}"
         );
     }
+}
+
+#[test]
+fn a_line_that_may_be_a_mistake_gets_a_warning() {
+    for (format, text) in [
+        (Kickstart, "text\nselinx --permissive"),
+        (Preseed, "d-i a/b note\npart / --size=1000"),
+    ] {
+        let faults = format.check(text);
+        assert!(
+            matches!(faults.as_slice(), [fault] if !fault.is_fatal && fault.line == 2),
+            "{text}: {faults:?}"
+        );
+    }
+}
+
+#[test]
+fn a_key_that_a_loop_repeats_keeps_all_its_values() {
+    let lines = (0..20_000).map(|number| format!("runcmd: [{number}]\napt: {{k{number}: 1}}\n"));
+    let text = whole(CloudConfig, &lines.collect::<String>());
+    let merged = documents(&CloudConfig.merged(&text).unwrap(), Dialect::PyYaml).unwrap();
+    assert_eq!(
+        merged[0].get("runcmd").unwrap().items().unwrap().len(),
+        20_000
+    );
+    assert_eq!(merged[0].get("apt").unwrap().pairs().unwrap().len(), 20_000);
 }
 
 #[test]

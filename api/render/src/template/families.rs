@@ -1,5 +1,7 @@
 //! Hooks that are given for each OS family. Templates see only the value for the OS that they install.
 
+use std::collections::{BTreeSet, VecDeque};
+
 use muster_storage::State;
 use muster_storage::model::{Bootenv, Content, ObjectKind};
 use serde_json::Value;
@@ -12,17 +14,34 @@ pub fn is_wanted_by(schema: &Value) -> bool {
     schema["format"] == "by-os-family"
 }
 
-/// The value for a bootenv, or an empty text. Its family is its content pack or that of its OS, or a pack that these require.
+/// The value for a bootenv, or an empty text.
 pub fn chosen(state: &State, bootenv: Option<&Bootenv>, values: &Value) -> Value {
-    let own = bootenv.and_then(|bootenv| state.content_with(ObjectKind::Bootenv, &bootenv.name));
-    let of_os = bootenv.and_then(|bootenv| state.get::<Content>(bootenv.system.as_ref()?));
-    let packs = own
-        .into_iter()
-        .chain(of_os)
-        .flat_map(|pack| std::iter::once(&pack.name).chain(&pack.requires));
-    let found = packs
-        .map(String::as_str)
-        .chain([DEFAULT])
-        .find_map(|family| values.get(family));
+    let families = bootenv.map(|bootenv| families_of(state, bootenv));
+    let mut names = families.into_iter().flatten().chain([DEFAULT]);
+    let found = names.find_map(|family| values.get(family));
     found.cloned().unwrap_or_else(|| "".into())
+}
+
+/// The content pack of a bootenv and that of its OS, each followed by all packs that it requires, the nearest first.
+fn families_of<'a>(state: &'a State, bootenv: &'a Bootenv) -> Vec<&'a str> {
+    let own = state.content_with(ObjectKind::Bootenv, &bootenv.name);
+    let of_os = bootenv
+        .system
+        .as_ref()
+        .and_then(|system| state.get::<Content>(system));
+    let (mut families, mut seen) = (Vec::new(), BTreeSet::new());
+    for pack in own.into_iter().chain(of_os) {
+        let mut waiting = VecDeque::from([pack.name.as_str()]);
+        while let Some(name) = waiting.pop_front() {
+            if seen.insert(name) {
+                families.push(name);
+                let required = state
+                    .get::<Content>(name)
+                    .into_iter()
+                    .flat_map(|pack| &pack.requires);
+                waiting.extend(required.map(String::as_str));
+            }
+        }
+    }
+    families
 }
