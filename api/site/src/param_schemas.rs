@@ -1,6 +1,7 @@
 //! Checks the values of params against their schemas: before a write, when an object is shown, and when a schema
 //! changes.
 
+mod certificates;
 mod cost;
 mod references;
 mod words;
@@ -157,6 +158,9 @@ impl Schemas {
             let why = "the hash is cut off or too long, so no password would fit it";
             return Err((field.to_owned(), why.to_owned() + &check.advice));
         }
+        if measured.schema["format"] == certificates::FORMAT {
+            certificates::check(&value).map_err(|why| (field.to_owned(), why))?;
+        }
         if !measured.can_check(&value) {
             let why = "checking it against its schema would take too long; make the value smaller, or the schema simpler";
             return Err((field.to_owned(), why.to_owned()));
@@ -181,16 +185,14 @@ impl Schemas {
             return Ok(());
         }
         let mut shown = Value::clone(&value);
-        if param == BIOS_PARAM {
-            secrets::hide_inside(param, &mut shown);
-        }
+        secrets::hide_inside(param, &mut shown);
         let mut causes = errors.iter().filter_map(|error| {
             let place = error.instance_path().as_str();
-            let has_password = shown.pointer(place) != value.pointer(place);
-            let why = if has_password {
-                UNFIT.to_owned()
-            } else {
-                words::why(&measured.schema, error, errors.len() == 1)?
+            let why = match shown.pointer(place) {
+                Some(part) if param != BIOS_PARAM || value.pointer(place) == Some(part) => {
+                    words::why(&measured.schema, error, part, errors.len() == 1)?
+                }
+                _ => UNFIT.to_owned(),
             };
             Some((format!("{field}{place}"), why))
         });

@@ -11,14 +11,19 @@ const QUOTED_MAX: usize = 80;
 /// The most unknown fields that a message names.
 const UNKNOWN_MAX: usize = 20;
 
-/// Why a value does not fit. `None` if the error only follows from another one.
-pub fn why(schema: &Value, error: &ValidationError<'_>, is_alone: bool) -> Option<String> {
+/// Why a value does not fit. `shown` is that value without its secrets. `None` if the error only follows from another one.
+pub fn why(
+    schema: &Value,
+    error: &ValidationError<'_>,
+    shown: &Value,
+    is_alone: bool,
+) -> Option<String> {
     let path = error.schema_path().as_str();
     let own = path
         .rsplit_once('/')
         .and_then(|(own, _)| schema.pointer(own));
     let own = own.unwrap_or(&Value::Null);
-    let value = quoted(error.instance());
+    let value = quoted(shown);
     let wanted = |otherwise: &str| match own["description"].as_str() {
         Some(wanted) => format!("{value} is not {wanted}"),
         None => format!("{value} {otherwise}"),
@@ -48,7 +53,7 @@ pub fn why(schema: &Value, error: &ValidationError<'_>, is_alone: bool) -> Optio
             }));
             Some(told.join(", and ")).filter(|it| !it.is_empty())?
         }
-        Kind::PropertyNames { error } => why(schema, error, is_alone)?,
+        Kind::PropertyNames { error } => why(schema, error, error.instance(), is_alone)?,
         Kind::Required { property } => format!("the field {} is missing", quoted(property)),
         Kind::Type { kind } => {
             let types = match kind {
