@@ -12,6 +12,8 @@ PARTITIONS_MAX=64
 # How many duplicates a report names.
 DUPLICATES_MAX=8
 MBR_CODE_BYTES=440
+# How the boot code begins that parted writes into each new MBR. It only starts the active partition.
+PARTED_CODE=fab800108ed0bc00b0b800008ed88ec0
 # Partition types in an MBR and in a GPT. Most UEFI firmware also boots from a FAT partition that is no ESP.
 ESP_TYPES='0xef|c12a7328-f81f-11d2-ba4b-00a0c93ec93b'
 FAT_TYPES='0x[146bce]|ebd0a0a2-b9e5-4433-87c0-68b6b72699c7'
@@ -91,7 +93,19 @@ partitions_of_type() {
 
 esp_number() { partitions_of_type "$ESP_TYPES" | sed -n 1p; }
 
-has_bios_loader() { [ "$(head -c $MBR_CODE_BYTES sample.img | tr -d '\000' | wc -c)" -gt 0 ]; }
+# boot_code OFFSET: prints the boot code of the sector at this offset, without its zeros.
+boot_code() { dd if=sample.img bs=512 skip=$(($1 / 512)) count=1 status=none | head -c $MBR_CODE_BYTES | tr -d '\000'; }
+
+has_bios_loader() {
+    local start
+    [ "$(boot_code 0 | wc -c)" -gt 0 ] || return 1
+    [ "$(od -An -v -tx1 -N 16 sample.img | tr -d ' \n')" = $PARTED_CODE ] || return 0
+    start=$(partx --sector-size "$sector_size" --noheadings --raw --output START,FLAGS sample.img | sed -n 's/ 0x80$//p' | sed -n 1p)
+    [ -n "$start" ] || return 1
+    sample $((start * 512))
+    # mkfs.fat writes boot code that only prints this message.
+    [ "$(boot_code $((start * 512)) | wc -c)" -gt 0 ] && ! boot_code $((start * 512)) | grep -aq 'not a bootable disk'
+}
 
 # An image with neither kind of loader is accepted: its kernel may come from the network.
 check_firmware() {

@@ -54,6 +54,22 @@ fn an_image_needs_a_boot_loader_for_the_firmware() -> Result<()> {
         ("firmware=BIOS", "boots only by UEFI"),
         ("firmware=BIOS table=dos", "boots only by UEFI"),
         ("firmware=BIOS boot_code=GRUB", "accepted"),
+        (
+            "firmware=BIOS table=dos boot_code=parted",
+            "boots only by UEFI",
+        ),
+        (
+            "firmware=BIOS table=dos boot_code=parted first_flags=bootable",
+            "boots only by UEFI",
+        ),
+        (
+            "firmware=BIOS table=dos boot_code=parted root_flags=bootable",
+            "boots only by UEFI",
+        ),
+        (
+            "firmware=BIOS table=dos boot_code=parted root_flags=bootable root_code=SYSLINUX",
+            "accepted",
+        ),
         ("firmware=BIOS first_type=linux", "accepted"),
         ("firmware=any", "accepted"),
         ("boot_code=GRUB", "accepted"),
