@@ -170,11 +170,11 @@ kind: param
 name: ca-certificates
 description: The certificates of the site's CAs in PEM, as a list or as one text. The installer and the new system trust them.
 schema:
-  description: one or more certificates in PEM, with no other text
+  description: one or more certificates in PEM
   type: [array, string]
   format: pem-certificates
-  pattern: &pem '^\s*(-----BEGIN CERTIFICATE-----\r?\n([A-Za-z0-9+/=]+\r?\n)+-----END CERTIFICATE-----\s*)*$'
-  items: {description: "a certificate in PEM, with no other text", type: string, pattern: *pem}
+  pattern: &pem '^\s*$|-----BEGIN CERTIFICATE-----[A-Za-z0-9+/=\s]+-----END CERTIFICATE-----'
+  items: {description: a certificate in PEM, type: string, pattern: *pem}
   examples:
     - - |
         -----BEGIN CERTIFICATE-----
@@ -206,7 +206,7 @@ schema:
       url:
         description: an HTTP or HTTPS URL without a password and a query
         type: string
-        pattern: '^https?://[A-Za-z0-9_.:\[\]-]+(/[A-Za-z0-9_.~:/%+=$-]*)?$'
+        pattern: '^https?://[A-Za-z0-9_.:\[\]-]+(/[A-Za-z0-9_.~:/%+=${}-]*)?$'
       key:
         description: a public OpenPGP key, as `gpg --export --armor` prints it
         type: string

@@ -3,6 +3,7 @@
 use serde_json::{Value, json};
 
 use crate::folders::{VALUES, merged, systems};
+use crate::params::example_certificate;
 use crate::site::{MACHINE, Site, machine};
 use crate::user_data::run_with_cloud_init;
 
@@ -56,6 +57,13 @@ fn a_hook_that_cannot_work_is_refused_with_its_param_and_line() {
         ("ubuntu-24.04", "answers-hook", kickstart, ", line 1 "),
         ("proxmox-ve", "answers-hook", kickstart, ", line 1 "),
         ("rocky-9", "answers-hook", "mounts: [hush]", ", line 1 "),
+        ("debian-13", "answers-hook", "mounts: [hush]", ", line 1 "),
+        (
+            "debian-13",
+            "install-early",
+            "#!/bin/bash\nhush",
+            " needs bash",
+        ),
         ("flatcar", "answers-hook", "{\"hush\": 1,}", ", line 1 "),
         ("flatcar", "network-hook", "{\"hush\": 1,}", ", line 1 "),
         (
@@ -134,6 +142,31 @@ fn cloud_init_reads_both_what_a_hook_adds_and_what_muster_sets() {
     );
     assert_eq!(config["users"][1], "default");
     assert_eq!(config["write_files"][0]["permissions"], 0o644);
+}
+
+#[test]
+#[ignore = "needs the lab"]
+fn the_scripts_of_a_hook_run_after_the_confirmation_and_with_the_ca() {
+    let site = Site::start();
+    let params = json!({"answers-hook": "hook", "ca-certificates": format!("# Site\r\n{}", example_certificate())});
+    let hook = "%pre\nown-pre\n%end\n%post\nown-post\n%end";
+    assert_eq!(install(&site, "rocky-9", params.clone(), hook), None);
+    let kickstart = site.render("el/ks.cfg").unwrap();
+    let place = |text: &str| kickstart.find(text).expect(text);
+    assert!(place("\nmuster_confirm_install\n") < place("own-pre"));
+    assert!(place("\nmuster_trust_certificates /mnt/sysroot") < place("own-post"));
+
+    assert_eq!(
+        install(&site, "ubuntu-24.04", params, "late-commands: [own]"),
+        None
+    );
+    let commands = &read_by_cloud_init(&site, "ubuntu/user-data")["autoinstall"]["late-commands"];
+    assert!(
+        commands[0]
+            .to_string()
+            .contains("muster_trust_certificates /target")
+    );
+    assert_eq!(commands[1], "own");
 }
 
 #[test]

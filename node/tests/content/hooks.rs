@@ -14,7 +14,12 @@ fn a_hook_that_contains_a_secret_gets_a_warning() {
     let secret = "198.51.100.7/24";
     for (bootenv, hook, contents, warns) in [
         ("rocky-9", "install-late", "{{ params.key | shell }}", true),
-        ("debian-13", "packages-hook", "{{ params.key }}", true),
+        (
+            "debian-13",
+            "packages-hook",
+            "d-i a/b string {{ params.key }}",
+            true,
+        ),
         ("ubuntu-24.04", "install-late", "{{ params.key }}", true),
         ("image", "install-late", "{{ params.key | base64 }}", true),
         (

@@ -259,6 +259,7 @@ fn no_proxy_exempts_hosts_domains_and_networks() {
         (json!(["10.0.0.0/99", "fc00::/7", "$("]), "10.0.0.1", false),
         (json!(["2001:db8::1"]), "[2001:db8::1]", true),
         (json!("*"), "any", true),
+        (json!(["example.org:8080"]), "example.org", true),
     ] {
         let params = json!({"http-proxy": "http://proxy.example.org", "no-proxy": entries});
         site.replace(machine(&params));
@@ -266,5 +267,56 @@ fn no_proxy_exempts_hosts_domains_and_networks() {
             "{{% set url = 'http://{host}:8080/a' %}}{{% include 'common/exempt-host' %}}"
         ));
         assert_eq!(!exempt.is_empty(), is_exempt, "{entries} {host}");
+    }
+}
+
+pub fn example_certificate() -> &'static str {
+    let mut declared = CATALOG.get("common").unwrap().declares.iter();
+    let param = declared
+        .find(|param| param.name == "ca-certificates")
+        .unwrap();
+    param.schema.as_ref().unwrap()["examples"][0][0]
+        .as_str()
+        .unwrap()
+}
+
+#[test]
+#[ignore = "needs the lab"]
+fn a_refused_value_is_explained_without_its_secret() {
+    let site = Site::start();
+    let certificate = example_certificate();
+    let key = "-----BEGIN PRIVATE KEY-----\nhush\n-----END PRIVATE KEY-----\n";
+    let file = site.home.path().join("machine.yaml");
+    for (name, value, expected) in [
+        (
+            "http-proxy",
+            "http://ana:hush@proxy.example.org".to_owned(),
+            "without a password",
+        ),
+        (
+            "http-proxy",
+            "ana:hush@proxy.example.org:3128".to_owned(),
+            "without a password",
+        ),
+        (
+            "ca-certificates",
+            format!("{key}{certificate}"),
+            "private key",
+        ),
+        (
+            "ca-certificates",
+            certificate.to_owned() + &certificate.replace("MIIB", "MIIC"),
+            "certificate 2 is damaged",
+        ),
+    ] {
+        let mut document = machine(&json!({name: value}));
+        document["kind"] = "machine".into();
+        fs::write(&file, document.to_string()).unwrap();
+        let said = said(
+            &site
+                .operator()
+                .run(&["apply", "-f", file.to_str().unwrap()]),
+        );
+        assert!(said.contains(expected) && !said.contains("hush"), "{said}");
     }
 }

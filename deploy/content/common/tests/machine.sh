@@ -26,6 +26,11 @@ curl() {
         *) printf '%s\n' "$*" >>/reports ;;
     esac
 }
+wget() {
+    local url
+    for url; do :; done
+    if [ -d /files/repository ]; then cat "/files/repository/${url##*/}"; else [ ! -e /files/no-repository ] && echo 'Components: main'; fi
+}
 meta_data() { [ ! -e /files/cancelled ] || { echo 'curl: (22) The requested URL returned error: 403' >&2; return 22; }; }
 efibootmgr() { if [ $# = 0 ]; then printf 'BootCurrent: 0002\nBootOrder: 0007,0002,0001\n'; else echo "$2" >/order; fi; }
 chroot() {

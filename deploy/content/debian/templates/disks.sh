@@ -59,8 +59,10 @@ copy_loader() {
 # The partitioner runs this whenever it starts, also after it has made a RAID.
 stage_disks() {
     [ ! -e $files/disks ] || return 0
-    {%- if params.repositories %}
-    check_repositories || exit 1
+    {%- set repositories %}{% include "common/repositories" %}{% endset %}
+    {%- if repositories | from_yaml | get(key="apt") %}
+    faults=$(muster_apt_repository_faults)
+    [ -z "$faults" ] || fail "$faults Nothing was erased."
     {%- endif %}
     {%- if params["install-early"] %}
     muster_early || stop "The script of param install-early has not succeeded. The installer has erased nothing."

@@ -4,7 +4,7 @@
 {%- set exempt_hosts %}{% include "common/apt-exempt-hosts" %}{% endset -%}
 {%- set has_login = params["http-proxy"] and params["proxy-credentials"] or false -%}
 {% if params["ca-certificates"] %}{% include "common/certificates.sh" %}{% endif -%}
-{% if repositories %}{% include "common/apt-repositories.sh" %}{% endif -%}
+{% if repositories %}{% include "common/apt-repositories.sh" %}{% include "common/apt-repository-checks.sh" %}{% endif -%}
 {% if has_login %}{% include "common/proxy.sh" %}{% endif -%}
 # The installer downloads with wget. The password is not an answer, because those are saved with the logs.
 configure_wget() {
@@ -24,18 +24,6 @@ configure_wget() {
     {%- endif %}
     return 0
 }
-
-# apt reads the repositories only after the disk has been erased.
-check_repositories() (
-    export http_proxy={{ params["http-proxy"] | default(value="") | shell }}
-    export https_proxy="$http_proxy"
-    {%- for repository in repositories %}
-    {%- set folder = repository.suite | trim_start(pat="/") if repository.suite is ending_with(pat="/") else "dists/" ~ repository.suite ~ "/" %}
-    url={{ (repository.url | trim_end(pat="/") ~ "/" ~ folder) | shell }}
-    wget -q -t 3 -T 20 -O /dev/null "${url}InRelease" || wget -q -t 3 -T 20 -O /dev/null "${url}Release.gpg" ||
-        fail "The installer gets no signed release from $url. Check the params repositories, ca-certificates and http-proxy. Nothing was erased."
-    {%- endfor %}
-)
 
 # This runs before the first use of apt in the new system.
 stage_proxy() {

@@ -30,9 +30,41 @@ stop() { echo "$1" >&2; exit 1; }
 forget() { echo "forget $1" >>/commands; }
 answer() { :; }
 unasked() { :; }
-wget() { [ ! -e /files/no-repository ]; }
 END
     echo "$2" >>steps
+}
+
+# repository_faults KEY_FILE COMPONENT…: prints what the installer finds wrong with the repository in /files.
+repository_faults() {
+    cp "$1" "$root/files/key"
+    { cat steps; echo "muster_check_apt_repository http://example.org/ '' ${*:2} </files/key"; } >check
+    inside check 2>/dev/null
+}
+
+# Real gpgv reads the keys that the installer has decoded.
+check_signatures() {
+    local repository owner
+    local -x GNUPGHOME
+    GNUPGHOME=$(mktemp -d)
+    steps "$1" :
+    repository=$root/files/repository
+    mkdir "$repository"
+    { echo /usr/bin/gpgv; ldd /usr/bin/gpgv | grep -o '/[^ ]*'; } | xargs cp -L --parents -t "$root"
+    for owner in ana ben; do
+        gpg --quiet --batch --passphrase '' --quick-generate-key "$owner@example.org" ed25519 2>/dev/null
+        gpg --export --armor "$owner@example.org" >"$owner.asc"
+    done
+    cat ben.asc ana.asc >both.asc
+    echo 'Components: main updates/extra' >"$repository/Release"
+    gpg --local-user ana@example.org --detach-sign --output "$repository/Release.gpg" "$repository/Release"
+    for _ in detached inline; do
+        [[ $(repository_faults ana.asc main extra)$(repository_faults both.asc main) = '' ]]
+        [[ $(repository_faults ben.asc main) = *'not signed with its key'* ]]
+        [[ $(repository_faults ana.asc mian) = *'no component mian'* ]]
+        gpg --yes -u ana@example.org --clearsign --output "$repository/InRelease" "$repository/Release"
+    done
+    gpgconf --kill gpg-agent
+    rm -r "$GNUPGHOME" "$root/usr/bin/gpgv"
 }
 
 steps "$1" stage_disks
@@ -51,5 +83,6 @@ for rendering; do
     steps "$rendering" stage_disks
     check_stops no-repository steps
     grep -q 'no signed release' "$root/reports"
+    check_signatures "$rendering"
 done
 echo '`debconf-set-selections`'

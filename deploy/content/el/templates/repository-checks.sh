@@ -2,7 +2,7 @@
 # has_repository URL: whether it answers through the proxy or directly. Only dnf knows further variables.
 has_repository() (
     release=$(sed -n 's/^VERSION_ID="\?\([0-9]*\).*/\1/p' /etc/os-release) || exit 0
-    url=$(echo "$1" | sed "s/[$]releasever\b/$release/g; s/[$]basearch\b/$(uname -m)/g")
+    url=$(echo "$1" | sed -E "s/[$](releasever\b|[{]releasever[}])/$release/g; s/[$](basearch\b|[{]basearch[}])/$(uname -m)/g")
     case $url in *'$'*) exit 0 ;; esac
     proxy=$(echo {{ params["http-proxy"] | default(value="") | shell }} | sed "s|//|&${proxy_login:+$proxy_login@}|")
     for way in ${proxy:+"$proxy"} ""; do

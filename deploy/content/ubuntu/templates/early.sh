@@ -24,6 +24,14 @@ muster_secret proxy-credentials >proxy-credentials
 . ./proxy-credentials
 muster_apt_login /run/muster
 {% endif -%}
+{% set repositories %}{% include "common/repositories" %}{% endset -%}
+{% set hooks = [render(template=params[name]) for name in [`packages-hook`, `answers-hook`] if params[name] and params.repositories] | join(sep="\n") -%}
+{#- The installer sets up a hook's network and proxy only after this script. -#}
+{% if repositories | from_yaml | get(key="apt") and "network:" not in hooks and "proxy:" not in hooks -%}
+{% include "common/apt-repository-checks.sh" -%}
+faults=$(muster_apt_repository_faults)
+[ -z "$faults" ] || stop "${faults%.}"
+{% endif -%}
 {% if params["install-early"] %}{% include "common/early.sh" -%}
 muster_early
 {% endif -%}

@@ -41,6 +41,9 @@ json.dump(answers, sys.stdout)' <"$rendering/user-data" >answers.json
         check_certificate "$root/target/usr/local/share/ca-certificates/muster-1.crt"
         machine_for "$rendering" bios
         check_stops early-fails early
+        machine_for "$rendering" bios
+        check_stops no-repository early
+        grep -q 'no signed release' "$root/reports"
     fi
 
     [[ $rendering = *-full ]] || continue
