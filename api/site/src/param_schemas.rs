@@ -17,6 +17,7 @@ use muster_input::secrets;
 use muster_raft::{Keyring, Purpose};
 use muster_storage::State;
 use muster_storage::access::{Rights, Target, Verb};
+use muster_storage::model::layout::{LAYOUT_FORMAT, StorageLayout};
 use muster_storage::model::{BIOS_PARAM, HIDDEN, Listed as _, Object, ObjectKind, Param, Record};
 use muster_storage::state::{Kept, Owner, value_in};
 use muster_types::Problem;
@@ -166,7 +167,12 @@ impl Schemas {
             return Err((field.to_owned(), why.to_owned()));
         }
         if measured.validator.is_valid(&value) {
-            return Ok(());
+            return match measured.schema["format"].as_str() {
+                Some(LAYOUT_FORMAT) => StorageLayout::read(&value)
+                    .map(drop)
+                    .map_err(|problems| (field.to_owned(), problems.join("; "))),
+                _ => Ok(()),
+            };
         }
         // The causes quote the value, and their places the names in it.
         if check.secure || !measured.can_explain(&value) {

@@ -124,6 +124,8 @@ features! {
     FormerVersions = 8,
     /// Passwords in `bios-settings` are encrypted.
     BiosPasswords = 8,
+    /// The param `install-storage` chooses disks, and a rebuild cannot change it.
+    StorageLayouts = 8,
 }
 
 impl State {

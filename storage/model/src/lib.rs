@@ -13,6 +13,7 @@ mod expression;
 mod iso_paths;
 pub mod journal;
 mod kinds;
+pub mod layout;
 pub mod listing;
 mod records;
 mod rules;

@@ -15,6 +15,7 @@ mod identified;
 mod identity;
 mod installs;
 mod labels;
+mod layouts;
 mod lease_import;
 mod leases;
 mod machines;

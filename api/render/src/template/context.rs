@@ -32,6 +32,9 @@ pub(super) const PARAMS: &str = "params";
 /// The variable that holds the outputs of earlier steps.
 pub(super) const OUTPUTS: &str = "outputs";
 
+/// The variable that holds the plan for the disks.
+pub(super) const STORAGE_PLAN: &str = "storage_plan";
+
 /// The variable that holds the medium.
 pub(super) const MEDIUM: &str = "medium";
 
@@ -222,6 +225,11 @@ impl RenderContext<'_> {
         let nodes = self.nodes.iter().map(|it| it.to_value(state)).collect();
         variables.insert("nodes".to_owned(), Value::Array(nodes));
         let (mut params, secrets) = split(values);
+        if let Some(plan) = state.storage_plan(|name| params.get(name), medium) {
+            let plan =
+                plan.map_or_else(|problems| json!({"problems": problems}), |plan| json!(plan));
+            variables.insert(STORAGE_PLAN.to_owned(), plan);
+        }
         for (name, value) in &mut params {
             let schema = || state.param(name)?.schema.as_ref();
             if value.is_object() && schema().is_some_and(netplan::is_wanted_by) {

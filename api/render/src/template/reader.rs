@@ -11,7 +11,7 @@ use muster_storage::state::{GLOBAL, Owner, ParamValue};
 use serde_json::{Value, json};
 
 use super::Job;
-use super::context::{MEDIUM, PARAMS};
+use super::context::{MEDIUM, PARAMS, STORAGE_PLAN};
 
 /// The params of a machine that may be read, both on the machine and on the object that sets them.
 pub fn readable_params<'a>(
@@ -44,6 +44,13 @@ pub fn only_readable<'a>(
     params
 }
 
+/// Whether all params may be read from which the storage plan of a machine follows.
+pub fn reads_storage_plan(rights: &Rights, state: &State, machine: &Machine) -> bool {
+    let mut params = state.params(Some(machine));
+    params.retain(|name, _| state.plan_params().any(|source| source == *name));
+    params.len() == only_readable(rights, machine, params).len()
+}
+
 /// Whether a secret of a machine may be read. The right on the machine is not enough: who may give it a profile would
 /// get the secrets of that profile.
 pub fn may_open(rights: &Rights, machine: &Machine, owner: Owner<'_>) -> bool {
@@ -71,6 +78,9 @@ impl Job {
         if let Value::Object(variables) = Arc::make_mut(&mut self.seen.variables) {
             if let Some(Value::Object(params)) = variables.get_mut(PARAMS) {
                 params.retain(|name, _| readable.contains_key(name.as_str()));
+            }
+            if !reads_storage_plan(rights, state, machine) {
+                variables.remove(STORAGE_PLAN);
             }
             let medium = variables.get(MEDIUM).and_then(|it| it["name"].as_str());
             if medium.is_some_and(|name| {

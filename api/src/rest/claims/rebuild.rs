@@ -219,13 +219,16 @@ fn new_values(
     let mut values = claim.params.clone();
     values.extend(inputs::opened(app, claim)?);
     // The state cannot compare encrypted values.
-    MachineClaim::check_same_disks(|name| {
+    let is_changed = |name: &str| {
         given
             .get(name)
             .is_some_and(|new| values.get(name) != Some(new))
-    })?;
+    };
+    app.cluster
+        .read(|state| state.check_same_disks(is_changed))?;
     if asked.replace {
-        values.retain(|name, _| MachineClaim::DISK_PARAMS.contains(&name.as_str()));
+        app.cluster
+            .read(|state| values.retain(|name, _| state.disk_params().any(|kept| kept == name)));
     }
     values.extend(given);
     inputs::check_size(&values)?;

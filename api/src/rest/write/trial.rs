@@ -284,7 +284,7 @@ pub async fn try_bootenv(
             missing.push(if sees {
                 why
             } else {
-                "its disks do not fit the param `install-disk`".to_owned()
+                "its disks do not fit the param `install-disk` or `install-storage`".to_owned()
             });
         }
         if bootenv.kernel.is_none() && bootenv.system.is_none() {

@@ -8,7 +8,7 @@ use serde_json::Value;
 use uuid::Uuid;
 
 use crate::state::Owner;
-use crate::{Actor, INSTALL_DISK, Mac, Revision, Sealed, Timestamp};
+use crate::{Actor, Mac, Revision, Sealed, Timestamp};
 
 const DAY_SECS: u64 = 24 * 3600;
 
@@ -255,9 +255,6 @@ impl MachineClaim {
 
     /// The most that a claim may [`cost`](crate::cost()). Clouds allow 16 to 256 KiB of user data.
     pub const COST_MAX: u64 = 1 << 20;
-
-    /// The params that say which disks an installer writes. A rebuild cannot change them.
-    pub const DISK_PARAMS: [&str; 2] = [INSTALL_DISK, "install-layout-hook"];
 
     /// The place for which a secret of a claim is encrypted.
     pub fn place(holder: &str, param: &str) -> String {

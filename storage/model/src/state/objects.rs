@@ -5,6 +5,7 @@ pub(super) mod artifacts;
 pub(super) mod content;
 pub(super) mod label_index;
 pub(super) mod labels;
+mod layouts;
 pub(super) mod mac_swaps;
 pub(super) mod params;
 mod rename;

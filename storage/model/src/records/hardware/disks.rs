@@ -66,6 +66,11 @@ impl Hardware {
             (_, 0) => format!("no disk fits {item} of param `{INSTALL_DISK}`"),
             _ => format!("{count} disks fit {item} of param `{INSTALL_DISK}`"),
         };
+        self.with_disks(problem)
+    }
+
+    /// A problem, followed by some of the disks.
+    pub(crate) fn with_disks(&self, problem: String) -> String {
         let disks = Vec::from_iter(self.disks.iter().take(8).map(Disk::to_string));
         match disks.is_empty() {
             true => problem,
@@ -73,7 +78,8 @@ impl Hardware {
         }
     }
 
-    fn fitting(&self, item: &Value) -> Option<Vec<&Disk>> {
+    /// The disks that fit a selector. None if only the installer can tell.
+    pub(crate) fn fitting(&self, item: &Value) -> Option<Vec<&Disk>> {
         let (key, value) = match item {
             Value::Null => ("any", item),
             Value::Object(fields) => fields
@@ -131,18 +137,14 @@ impl Hardware {
 
 /// Only the installer can tell whether multipath holds a single path.
 fn why_unusable(chosen: &[&Disk], wanted: &[&Value]) -> Option<String> {
-    if let Some(Disk { name, .. }) = chosen.iter().find(|disk| disk.firmware_raid) {
-        return Some(format!(
-            "{name} was a member of a firmware RAID at the last discovery; delete the array, and discover the machine again"
-        ));
+    if let Some(why) = chosen.iter().find_map(|disk| disk.why_unusable()) {
+        return Some(why);
     }
     let ([one, other], [first, second]) = (chosen, wanted) else {
         return None;
     };
-    let is_same_disk =
-        !one.wwn.is_empty() && (&one.wwn, &one.serial) == (&other.wwn, &other.serial);
     let is_same_name = first == second && first.get("size").or(first.get("model")).is_none();
-    (is_same_disk || is_same_name)
+    (one.is_same_device(other) || is_same_name)
         .then(|| format!("both items of param `{INSTALL_DISK}` name the same disk, or paths to it"))
 }
 
@@ -174,6 +176,27 @@ fn megabytes(text: &str) -> Option<RangeInclusive<u64>> {
         Some('<') => 0..=whole(size + margin),
         _ => whole(size.saturating_sub(margin))..=whole(size + margin),
     })
+}
+
+impl Disk {
+    /// Its size, rounded down.
+    pub fn mebibytes(&self) -> i64 {
+        i64::try_from(self.size_mb.saturating_mul(1_000_000) >> 20).unwrap_or(i64::MAX)
+    }
+
+    /// Whether both are paths to one disk.
+    pub(crate) fn is_same_device(&self, other: &Self) -> bool {
+        !self.wwn.is_empty() && (&self.wwn, &self.serial) == (&other.wwn, &other.serial)
+    }
+
+    pub(crate) fn why_unusable(&self) -> Option<String> {
+        self.firmware_raid.then(|| {
+            format!(
+                "{} was a member of a firmware RAID at the last discovery; delete the array, and discover the machine again",
+                self.name
+            )
+        })
+    }
 }
 
 impl std::fmt::Display for Disk {

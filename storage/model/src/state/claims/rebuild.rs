@@ -4,7 +4,7 @@ use crate::command::{RebuildOrder, Rejection};
 use crate::rules::invalid;
 use crate::state::PAUSED;
 use crate::state::table::{Context, State};
-use crate::{InstallPhase, MachineClaim};
+use crate::{INSTALL_DISK, InstallPhase, MachineClaim};
 
 impl State {
     pub(super) fn rebuild_claim(
@@ -53,7 +53,7 @@ impl State {
         }
         self.check_inputs(&order.params, &order.sealed)?;
         self.check_allowed_params(pool, &order.params, &order.sealed)?;
-        MachineClaim::check_same_disks(|name| order.params.get(name) != known.params.get(name))?;
+        self.check_same_disks(|name| order.params.get(name) != known.params.get(name))?;
         self.check_rebuildable(order)?;
         let claim = MachineClaim {
             bootenv: Some(order.bootenv.clone()),
@@ -83,12 +83,17 @@ impl State {
         }
         Ok(())
     }
-}
 
-impl MachineClaim {
-    /// Refuses a rebuild that changes one of [`MachineClaim::DISK_PARAMS`].
-    pub fn check_same_disks(is_changed: impl Fn(&str) -> bool) -> Result<(), Rejection> {
-        match Self::DISK_PARAMS.into_iter().find(|name| is_changed(name)) {
+    /// The params that choose the disks of an install.
+    pub fn disk_params(&self) -> impl Iterator<Item = &str> {
+        [INSTALL_DISK, "install-layout-hook"]
+            .into_iter()
+            .chain(self.layout_param())
+    }
+
+    /// Refuses a rebuild that changes one of [`State::disk_params`].
+    pub fn check_same_disks(&self, is_changed: impl Fn(&str) -> bool) -> Result<(), Rejection> {
+        match self.disk_params().find(|name| is_changed(name)) {
             Some(name) => Err(invalid(
                 "params",
                 &format!("a rebuild cannot change `{name}`, because that could erase a data disk"),

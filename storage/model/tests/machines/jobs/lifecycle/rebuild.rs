@@ -17,7 +17,7 @@ fn claimed() -> (World, RebuildOrder) {
     );
     world.put(
         "pool",
-        json!({"name": "lab", "claim_params": ["old", "new", "install-disk"]}),
+        json!({"name": "lab", "claim_params": ["old", "new", "install-disk", "install-storage"]}),
     );
     let order = claim_with("a", 1, |order| {
         order.params = [("old".into(), json!(1))].into()
@@ -51,6 +51,17 @@ fn a_rebuild_keeps_the_machine_and_the_claim_and_runs_no_release() {
     );
     has(world.status("m1"), "pending: deb");
     assert_eq!(world.state.all_jobs().count(), 0);
+}
+
+#[test]
+fn a_rebuild_cannot_change_a_storage_layout() {
+    let (mut world, order) = claimed();
+    world.put(
+        "param",
+        json!({"name": "install-storage", "schema": {"format": "storage-layout"}}),
+    );
+    let refusal = world.try_as("ann", Rebuild(with_param(&order, "install-storage")));
+    has(refusal.unwrap_err(), "could erase a data disk");
 }
 
 #[test]

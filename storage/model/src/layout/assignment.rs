@@ -1,0 +1,102 @@
+//! Which disks of a machine the groups of a plan get. The installer decides by `common/storage-disks.sh`; this says it
+//! beforehand.
+
+use super::{GroupPlan, StoragePlan};
+use crate::{Disk, DiskChoice, Hardware};
+
+/// The disks of a group.
+#[derive(Clone, Debug)]
+pub struct GroupDisks<'a> {
+    /// In the order of its selectors.
+    pub disks: Vec<&'a Disk>,
+    /// What the smallest of them has for the volumes of the layout, in MiB.
+    pub space: i64,
+}
+
+impl StoragePlan {
+    /// The disks of each group, or None where only the installer can tell. The error says why it would stop.
+    pub fn assign_disks<'a>(
+        &self,
+        hardware: &'a Hardware,
+    ) -> Result<Vec<Option<GroupDisks<'a>>>, String> {
+        let (mut assigned, mut taken) = (Vec::new(), Vec::<&Disk>::new());
+        for group in &self.groups {
+            let of_group = |problem: String| {
+                format!("group {} of its storage layout: {problem}", group.number)
+            };
+            let found = disks_of(group, hardware).map_err(of_group)?;
+            for disk in found.iter().flat_map(|found| &found.disks) {
+                if taken
+                    .iter()
+                    .any(|other| other.name == disk.name || other.is_same_device(disk))
+                {
+                    return Err(of_group(format!(
+                        "{} is named twice, or by two paths",
+                        disk.name
+                    )));
+                }
+                taken.push(disk);
+            }
+            assigned.push(found);
+        }
+        Ok(assigned)
+    }
+
+    /// The disks that an install by this plan erases.
+    pub fn erased_disks<'a>(&self, hardware: &'a Hardware) -> DiskChoice<'a> {
+        let assigned = match self.assign_disks(hardware) {
+            Ok(assigned) => assigned,
+            Err(why) => return DiskChoice::Stops(why),
+        };
+        let erased = self
+            .groups
+            .iter()
+            .zip(assigned)
+            .filter(|(group, _)| !group.keep);
+        let known: Option<Vec<_>> = erased.map(|(_, found)| Some(found?.disks)).collect();
+        known.map_or(DiskChoice::Unknown, |disks| {
+            DiskChoice::Erases(disks.concat())
+        })
+    }
+}
+
+fn disks_of<'a>(
+    group: &GroupPlan,
+    hardware: &'a Hardware,
+) -> Result<Option<GroupDisks<'a>>, String> {
+    let mut disks = Vec::new();
+    for chosen in &group.selectors {
+        let Some(fitting) = hardware.fitting(&chosen.selector) else {
+            return Ok(None);
+        };
+        if fitting.len() < chosen.count && !hardware.driverless.is_empty() {
+            return Ok(None);
+        }
+        if fitting.len() != chosen.count {
+            let (found, wanted) = (fitting.len(), chosen.count);
+            return Err(hardware.with_disks(if chosen.selector.is_null() {
+                format!("it needs {wanted} of the machine's {found} disks, but neither `disks` nor param `install-disk` names any")
+            } else {
+                format!("{} must fit {wanted} of the disks, but fits {found}", chosen.selector)
+            }));
+        }
+        disks.extend(fitting);
+    }
+    let mut smallest = i64::MAX;
+    for disk in &disks {
+        disk.why_unusable().map_or(Ok(()), Err)?;
+        if disk.mebibytes() < group.least_mib {
+            return Err(format!(
+                "{} has {} MiB, but the volumes need {} MiB on each disk",
+                disk.name,
+                disk.mebibytes(),
+                group.least_mib
+            ));
+        }
+        smallest = smallest.min(disk.mebibytes());
+    }
+    Ok(Some(GroupDisks {
+        disks,
+        space: smallest - group.reserved_mib,
+    }))
+}

@@ -1,0 +1,52 @@
+//! Which storage layout a machine has.
+
+use serde_json::Value;
+
+use crate::layout::{INSTALL_STORAGE, LAYOUT_FORMAT, StorageLayout, StoragePlan};
+use crate::{Content, Feature, INSTALL_DISK, Medium, State};
+
+/// The content pack that declares the params of installs.
+const COMMON: &str = "common";
+
+/// The fact of a medium that has a root archive.
+const ROOT_ARCHIVE: &str = "root";
+
+impl State {
+    /// The name that a param of installs has in this site. It has another one if the site used its name before.
+    pub fn install_param<'a>(&'a self, name: &'a str) -> &'a str {
+        let common = self.get::<Content>(COMMON);
+        let renamed = common.and_then(|common| common.renamed.get(&format!("param/{name}")));
+        renamed.map_or(name, String::as_str)
+    }
+
+    /// The param with the storage layout, if the site has declared it as one.
+    pub fn layout_param(&self) -> Option<&str> {
+        let name = self.install_param(INSTALL_STORAGE);
+        let schema = self.param(name)?.schema.as_ref()?;
+        (self.supports(Feature::StorageLayouts) && schema["format"] == LAYOUT_FORMAT)
+            .then_some(name)
+    }
+
+    /// The params from which [`State::storage_plan`] follows.
+    pub fn plan_params(&self) -> impl Iterator<Item = &str> {
+        [INSTALL_DISK, self.install_param("install-layout")]
+            .into_iter()
+            .chain(self.layout_param())
+    }
+
+    /// The plan for a machine with these params, or all that is wrong with its layout. Without a layout there is
+    /// none, unless the medium has a root archive.
+    pub fn storage_plan<'a>(
+        &self,
+        param: impl Fn(&str) -> Option<&'a Value>,
+        medium: Option<&Medium>,
+    ) -> Option<Result<StoragePlan, Vec<String>>> {
+        let given = param(self.layout_param()?).map(StorageLayout::read);
+        let layout = given.and_then(Result::transpose).or_else(|| {
+            medium?.facts.get(ROOT_ARCHIVE)?;
+            let preset = param(self.install_param("install-layout")).and_then(Value::as_str);
+            Some(Ok(StorageLayout::of_preset(preset)))
+        })?;
+        Some(layout.and_then(|layout| layout.plan(param(INSTALL_DISK))))
+    }
+}
