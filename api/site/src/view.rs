@@ -13,6 +13,7 @@ mod lifecycle;
 mod nodes;
 mod placed;
 mod status_flag;
+mod storage;
 
 pub use claims::{pool_usage, pooled};
 pub use hardware::{discovered, inventory, power};
@@ -23,6 +24,7 @@ pub use lifecycle::{lifecycle, lifecycle_field, overwritten, reported_reason, sp
 pub use nodes::{node_status, nodes};
 pub use placed::{placed, placement};
 pub use status_flag::{FLAG_SOURCES, status_flag};
+pub use storage::storage;
 
 use std::sync::Arc;
 

@@ -17,4 +17,5 @@ pub mod power;
 pub mod redfish;
 pub mod rename;
 pub mod secrets;
+pub mod storage;
 pub mod unknown;

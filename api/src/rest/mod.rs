@@ -93,6 +93,7 @@ fn handlers() -> Handlers {
         machines::installs::bind,
         machines::power::bind,
         machines::bios::bind,
+        machines::storage::bind,
         machines::bmc_check::bind,
         machines::rename::bind,
         machines::secrets::bind,

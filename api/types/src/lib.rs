@@ -48,6 +48,7 @@ pub mod schema;
 pub mod selector;
 pub mod service;
 pub mod setup;
+pub mod storage;
 pub mod uploads;
 pub mod writes;
 pub mod zones;

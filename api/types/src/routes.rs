@@ -39,6 +39,7 @@ pub static ROUTES: LazyLock<Vec<Route>> = LazyLock::new(|| {
         bulk::ENDPOINTS,
         crate::claims::ENDPOINTS,
         crate::lifecycle::ENDPOINTS,
+        crate::storage::ENDPOINTS,
         cluster::ENDPOINTS,
         crate::consoles::ENDPOINTS,
         discovery::ENDPOINTS,

@@ -23,6 +23,7 @@ mod pools;
 mod power;
 mod rebuild;
 mod release;
+mod storage;
 mod timeline;
 
 use clap::Subcommand;
@@ -118,8 +119,8 @@ pub enum MachineVerb {
     Transfer(claim_changes::TransferOptions),
     /// Install the machines of a claim again, with a new OS, keys, user data or params.
     ///
-    /// This erases their OS disks. They keep their claim, their addresses and their other disks. Inputs that you do not
-    /// give stay as they are.
+    /// This erases their OS disks, and all others that a storage layout does not keep. They keep their claim, their
+    /// addresses and their other disks. Inputs that you do not give stay as they are.
     Rebuild(Box<rebuild::RebuildOptions>),
     /// Take machines out of service for a repair, or put them back.
     ///
@@ -165,6 +166,8 @@ pub enum MachineVerb {
     },
     /// Print the params of a machine, with their values and where these come from.
     Params(Machines),
+    /// Show what the next install does with the disks of a machine: what it erases, keeps and builds.
+    Storage(Machines),
     /// Print the secure params of a machine with their values. The audit log notes who read them.
     Secrets {
         /// Name, UUID, MAC or IP address of the machine. Leave it out with -l or --where.
@@ -231,6 +234,7 @@ pub async fn run(context: &Context, verb: MachineVerb) -> Result<(), Error> {
         MachineVerb::Claims(options) => pools::claims(context, options).await,
         MachineVerb::Pools => pools::usage(context).await,
         MachineVerb::Describe(machines) => describe::run(context, &machines).await,
+        MachineVerb::Storage(machines) => storage::run(context, &machines).await,
         MachineVerb::Boot(options) => boot::run(context, &options).await,
         MachineVerb::Cancel(targets) => changes::cancel(context, targets).await,
         MachineVerb::Lock { targets, reason } => changes::lock(context, targets, reason).await,

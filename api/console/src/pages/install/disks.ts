@@ -1,11 +1,12 @@
-// Which disks an install erases. The param `install-disk` says that for all built-in systems.
+// Which disks an install erases. The params `install-storage` and `install-disk` say that for all built-in systems.
 
 import { read, readAll } from '../../api/request';
 import { session } from '../../site/session.svelte';
 import { groupBy, named } from '../../site/words';
 
 const PARAM = 'install-disk';
-const HIDDEN = 'the disk that `install-disk` names in a profile, which you may not read';
+const LAYOUT = 'install-storage';
+const HIDDEN = 'the disks that a profile names, which you may not read';
 
 export function inWords(disk: unknown): string {
   if (Array.isArray(disk)) return disk.map(inWords).join(' and ');
@@ -17,35 +18,53 @@ export function inWords(disk: unknown): string {
     : `the disk with the ${by} \`${value}\``;
 }
 
+/** The disks of each group that a layout does not keep. A group without its own takes those of `install-disk`. */
+export function erasedBy(layout: unknown, disk: unknown): string {
+  const groups = Array.isArray(layout) ? (layout as { disks?: unknown; count?: number; keep?: boolean }[]) : [];
+  if (!groups.some((group) => group?.disks !== undefined || group?.count !== undefined)) return inWords(disk);
+  const erased = groups.filter((group) => !group?.keep);
+  const words = erased.map(
+    (group) => inWords(group?.disks ?? disk) + (group?.count ? ` (${group.count} of them)` : ''),
+  );
+  return words.join(' and ');
+}
+
 /** Whether the value of a built-in param names a disk or an address that only one machine can have. */
 export const namesOneThing = (param: string, value: unknown) =>
-  (param === PARAM && /"(serial|wwn)":|by-id/.test(JSON.stringify(value))) ||
+  ([PARAM, LAYOUT].includes(param) && /"(serial|wwn)":|by-id/.test(JSON.stringify(value))) ||
   (param === 'network' && /"addresses":\["[^"]*\/|"macaddress":/.test(JSON.stringify(value)));
 
 interface Found {
   name: string;
   profiles: string[];
   'params.install-disk': unknown;
+  'params.install-storage': unknown;
 }
 
 /** Each description of disks with its machines. Machines that have the same profiles take one request together. */
 export async function erasedDisks(names: string[]): Promise<[string, string[]][]> {
   if (!names.length) return [];
   const where = names.length <= 200 ? named(names) : undefined;
-  const { items } = await readAll<Found>('/search/machines', { where, fields: `name,profiles,params.${PARAM}` });
+  const fields = `name,profiles,params.${PARAM},params.${LAYOUT}`;
+  const { items } = await readAll<Found>('/search/machines', { where, fields });
   const chosen = new Set(names);
-  const inherited = new Map<string, unknown>();
+  const inherited = new Map<string, Map<string, unknown>>();
   const disks = [];
-  for (const { name, profiles, 'params.install-disk': own } of items.filter((it) => chosen.has(it.name))) {
-    if (own == null && !inherited.has(profiles.join())) {
+  for (const found of items.filter((it) => chosen.has(it.name))) {
+    const { name, profiles, 'params.install-disk': ownDisk, 'params.install-storage': ownLayout } = found;
+    // A machine's own value hides the inherited one.
+    const key = [ownDisk == null, ownLayout == null, ...profiles].join();
+    if (!inherited.has(key)) {
       const params = await read('/machines/{key}/params', { $: name });
-      inherited.set(profiles.join(), params.items.find((it) => it.name === PARAM)?.value);
+      inherited.set(key, new Map(params.items.map((param) => [param.name, param.value])));
     }
+    const disk = ownDisk ?? inherited.get(key)?.get(PARAM);
+    const layout = ownLayout ?? inherited.get(key)?.get(LAYOUT);
     // A node leaves out the values that the user may not read.
     const seesAll =
       session.may('read', 'params', { name: PARAM }) &&
       [...profiles, 'global'].every((it) => session.may('read', 'profiles', { name: it }));
-    disks.push({ name, words: own != null || seesAll ? inWords(own ?? inherited.get(profiles.join())) : HIDDEN });
+    disks.push({ name, words: ownDisk != null || seesAll ? erasedBy(layout, disk) : HIDDEN });
   }
   return groupBy(disks, (it) => it.words).map(([words, same]) => [words, same.map((it) => it.name)]);
 }

@@ -36,8 +36,21 @@
   import RenameDialog from './RenameDialog.svelte';
   import Run from './Run.svelte';
   import SerialConsole from './SerialConsole.svelte';
+  import Storage from './Storage.svelte';
 
-  const TABS = ['summary', 'boot', 'console', 'files', 'params', 'hardware', 'health', 'jobs', 'history', 'edit'];
+  const TABS = [
+    'summary',
+    'boot',
+    'console',
+    'files',
+    'params',
+    'hardware',
+    'storage',
+    'health',
+    'jobs',
+    'history',
+    'edit',
+  ];
   const { name }: { name: string } = $props();
   const kind = kinds.find((it) => it.plural === 'machines');
   const tab = $derived(TABS.find((it) => it === route.query.tab) ?? 'summary');
@@ -150,6 +163,8 @@
       <Params name={value.name} {on} {canWrite} />
     {:else if tab === 'hardware'}
       <Inventory name={value.name} {on} {onboot} />
+    {:else if tab === 'storage'}
+      <Storage name={value.name} {on} />
     {:else if tab === 'health' && machine}
       {#key machine.uuid}<Health {machine} {storedHealth} bind:health />{/key}
     {:else if tab === 'jobs'}

@@ -1,0 +1,266 @@
+//! The storage plan of a machine as a tree like that of `lsblk`.
+
+use muster_storage::State;
+use muster_storage::model::layout::{
+    GroupDisks, GroupPlan, PartitionPlan, PlannedSize, StoragePlan,
+};
+use muster_storage::model::{Disk, DiskChoice, Hardware, INSTALL_DISK, Machine};
+use muster_types::storage::{DiskAction, MachineStorage, StorageDevice};
+
+const NO_LAYOUT: &str = "Param `install-storage` has no layout, so the installer divides the disks as `install-layout` or its hook says.";
+const NOT_DISCOVERED: &str =
+    "The disks of this machine are not discovered, so the installer chooses and checks them.";
+const ONLY_INSTALLER_KNOWS: &str = "Only the installer can tell which disks some selectors mean.";
+
+/// What the next install does with the disks of a machine.
+pub fn storage(state: &State, machine: &Machine, has_passphrase: bool) -> MachineStorage {
+    let hardware = state
+        .inventory(machine.uuid)
+        .map(|inventory| &inventory.sighting.hardware);
+    let bootenv = state
+        .install(machine.uuid)
+        .map_or(&machine.bootenv, |install| &install.bootenv);
+    let param = |name: &str| state.plain_param(Some(machine), name);
+    let mut shown = MachineStorage {
+        machine: machine.name.clone(),
+        ..MachineStorage::default()
+    };
+    match state.storage_plan(param, state.medium_of(bootenv, Some(machine))) {
+        Some(Ok(plan)) => add_plan(&mut shown, &plan, hardware, has_passphrase),
+        Some(Err(problems)) => shown.problems = problems,
+        None => {
+            shown.notes.push(NO_LAYOUT.to_owned());
+            if let Some(hardware) = hardware {
+                add_choice(
+                    &mut shown,
+                    hardware,
+                    hardware.choose_disks(param(INSTALL_DISK), state.schema()),
+                );
+            }
+        }
+    }
+    if hardware.is_none() {
+        shown.notes.push(NOT_DISCOVERED.to_owned());
+    }
+    shown
+}
+
+fn add_choice(shown: &mut MachineStorage, hardware: &Hardware, choice: DiskChoice<'_>) {
+    let action = |disk: &Disk| match &choice {
+        DiskChoice::Erases(erased) if erased.contains(&disk) => DiskAction::Erase,
+        DiskChoice::Erases(_) => DiskAction::Ignore,
+        DiskChoice::Stops(_) | DiskChoice::Unknown => DiskAction::Unknown,
+    };
+    shown.devices.extend(
+        hardware
+            .disks
+            .iter()
+            .map(|disk| known_disk(disk, action(disk))),
+    );
+    match choice {
+        DiskChoice::Stops(why) => shown.problems.push(why),
+        DiskChoice::Unknown => shown.notes.push(ONLY_INSTALLER_KNOWS.to_owned()),
+        DiskChoice::Erases(_) => {}
+    }
+}
+
+fn add_plan(
+    shown: &mut MachineStorage,
+    plan: &StoragePlan,
+    hardware: Option<&Hardware>,
+    has_passphrase: bool,
+) {
+    let assigned = match hardware.map(|hardware| plan.assign_disks(hardware)) {
+        Some(Ok(assigned)) => {
+            if assigned.iter().any(Option::is_none) {
+                shown.notes.push(ONLY_INSTALLER_KNOWS.to_owned());
+            }
+            assigned
+        }
+        unassigned => {
+            shown.problems.extend(unassigned.and_then(Result::err));
+            vec![None; plan.groups.len()]
+        }
+    };
+    for (group, found) in plan.groups.iter().zip(&assigned) {
+        let tree = GroupTree {
+            group,
+            found: found.as_ref(),
+            has_passphrase,
+        };
+        shown.devices.extend(tree.devices());
+    }
+    if !has_passphrase && plan.groups.iter().any(|group| group.needs_passphrase) {
+        shown.problems.push(
+            "the layout has `encrypt: true`, but param `install-passphrase` is not set".to_owned(),
+        );
+    }
+    shown.notes.extend(
+        plan.warnings
+            .iter()
+            .map(|warning| format!("In the layout, {warning}.")),
+    );
+    let named: Vec<&Disk> = assigned
+        .iter()
+        .flatten()
+        .flat_map(|found| found.disks.clone())
+        .collect();
+    let action = if assigned.iter().all(Option::is_some) {
+        DiskAction::Ignore
+    } else {
+        DiskAction::Unknown
+    };
+    let others = hardware
+        .into_iter()
+        .flat_map(|hardware| &hardware.disks)
+        .filter(|disk| !named.contains(disk));
+    shown
+        .devices
+        .extend(others.map(|disk| known_disk(disk, action.clone())));
+}
+
+fn device(depth: u32, name: &str, device_type: &str, size_mib: Option<i64>) -> StorageDevice {
+    StorageDevice {
+        depth,
+        name: name.to_owned(),
+        device_type: device_type.to_owned(),
+        size_mib: size_mib.and_then(|size| size.try_into().ok()),
+        ..StorageDevice::default()
+    }
+}
+
+fn known_disk(disk: &Disk, action: DiskAction) -> StorageDevice {
+    let facts = [("", &disk.model), ("serial ", &disk.serial)]
+        .into_iter()
+        .filter(|(_, text)| !text.is_empty());
+    let mut facts: Vec<String> = facts
+        .map(|(label, text)| format!("{label}{text}"))
+        .collect();
+    if action == DiskAction::Keep && disk.blank {
+        facts.push("blank when discovered".to_owned());
+    }
+    StorageDevice {
+        action: Some(action),
+        about: (!facts.is_empty()).then(|| facts.join(", ")),
+        ..device(0, &disk.name, "disk", Some(disk.mebibytes()))
+    }
+}
+
+struct GroupTree<'a> {
+    group: &'a GroupPlan,
+    found: Option<&'a GroupDisks<'a>>,
+    has_passphrase: bool,
+}
+
+impl GroupTree<'_> {
+    /// What is built on an array is shown only below the first of its disks.
+    fn devices(&self) -> Vec<StorageDevice> {
+        let mut devices = Vec::new();
+        for (position, disk) in self.disks().into_iter().enumerate() {
+            let ends_in_digit = disk.name.ends_with(|sign: char| sign.is_ascii_digit());
+            let prefix = format!("{}{}", disk.name, if ends_in_digit { "p" } else { "" });
+            devices.push(disk);
+            for partition in &self.group.partitions {
+                let name = format!("{prefix}{}", partition.number);
+                devices.push(device(1, &name, "part", self.size(partition.size)));
+                self.add_stack(&mut devices, partition, position == 0);
+            }
+        }
+        devices
+    }
+
+    fn disks(&self) -> Vec<StorageDevice> {
+        let action = if self.group.keep {
+            DiskAction::Keep
+        } else {
+            DiskAction::Erase
+        };
+        if let Some(found) = self.found {
+            return found
+                .disks
+                .iter()
+                .map(|disk| known_disk(disk, action.clone()))
+                .collect();
+        }
+        let selectors = self
+            .group
+            .selectors
+            .iter()
+            .flat_map(|chosen| std::iter::repeat_n(&chosen.selector, chosen.count));
+        let disks = self
+            .group
+            .disks
+            .iter()
+            .zip(selectors)
+            .map(|(number, selector)| StorageDevice {
+                action: Some(action.clone()),
+                about: Some(if selector.is_null() {
+                    "the only disk".to_owned()
+                } else {
+                    selector.to_string()
+                }),
+                ..device(0, &format!("disk{number}"), "disk", None)
+            });
+        disks.collect()
+    }
+
+    fn size(&self, size: PlannedSize) -> Option<i64> {
+        let space = self
+            .found
+            .map(|found| found.space)
+            .or((size.percent == 0).then_some(0));
+        space.map(|space| size.in_space(space))
+    }
+
+    /// Adds what is built on a partition, which is the last of `devices`.
+    fn add_stack(
+        &self,
+        devices: &mut Vec<StorageDevice>,
+        partition: &PartitionPlan,
+        is_whole: bool,
+    ) {
+        let data_disks = partition
+            .raid
+            .and_then(|level| level.data_disks(self.group.disks.len()))
+            .unwrap_or(1);
+        let size = self
+            .size(partition.size)
+            .map(|size| size * data_disks as i64);
+        let mut depth = 1;
+        if let Some(level) = partition.raid {
+            depth += 1;
+            devices.push(device(
+                depth,
+                &format!("md/{}", partition.name),
+                level.name(),
+                size,
+            ));
+        }
+        if !is_whole {
+            return;
+        }
+        if partition.may_encrypt && self.has_passphrase {
+            depth += 1;
+            devices.push(device(
+                depth,
+                &format!("{}_crypt", partition.name),
+                "crypt",
+                size,
+            ));
+        }
+        for volume in &partition.volumes {
+            if partition.is_lvm {
+                devices.push(device(
+                    depth + 1,
+                    &volume.name,
+                    "lvm",
+                    self.size(volume.size),
+                ));
+            }
+            if let Some(formatted) = devices.last_mut() {
+                formatted.file_system = Some(volume.fs.name().to_owned());
+                formatted.mount.clone_from(&volume.mount);
+            }
+        }
+    }
+}
