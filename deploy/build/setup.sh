@@ -61,6 +61,7 @@ gate=(
     gpg-agent
     gpgv            # check those signatures
     sqv
+    zstd            # packs root archives
     debootstrap     # clean Debians to install the package in, or to install on machines
     openssh-client  # reaches them
     systemd-container # starts them

@@ -1,11 +1,12 @@
 #!/usr/bin/env bash
 # Makes a disk image of Debian 12 to install on machines, with systemd-networkd and an SSH server. Needs root.
 #
-#   debian.sh [--virtual] [--cloud-init] [DIR [PACKAGE…]]
+#   debian.sh [--virtual] [--cloud-init [--root]] [DIR [PACKAGE…]]
 #
 # writes DIR/debian.img.gz. DIR is ${XDG_CACHE_HOME:-$HOME/.cache}/muster/debian by default. With --virtual the image
 # has the smaller kernel for virtual machines. Each PACKAGE is installed too; it can be firmware. With --cloud-init,
-# cloud-init sets up the system and its network at the first start (`muster.seed=…`, see installer.sh).
+# cloud-init sets up the system and its network at the first start (`muster.seed=…`, see installer.sh). With --root
+# too, it writes the root archive DIR/root.tar.zst instead, which has GRUB and the tools for RAID, LVM, LUKS and XFS.
 #
 # The image has no password, and uses DHCP on each network card. Rendered files (`muster.files=…`, see installer.sh)
 # adapt it to a machine: etc/hostname, root/.ssh/authorized_keys, and etc/systemd/network/lan.network for a fixed
@@ -25,17 +26,19 @@ if [ "${1:-}" = --cloud-init ]; then
     packages+=(zstd cloud-init netplan.io sudo systemd-resolved systemd-timesyncd ca-certificates console-setup)
     shift
 fi
+archive=
+if [ -n "$cloud" ] && [ "${1:-}" = --root ]; then
+    archive=yes
+    need zstd:zstd
+    packages+=(mdadm lvm2 cryptsetup-initramfs xfsprogs dosfstools efibootmgr grub-pc-bin grub-efi-amd64 grub-efi-amd64-signed shim-signed)
+    shift
+fi
 packages+=("${@:2}")
 begin "${1:-$cache/debian}" "${packages[@]}" "$cloud" "${MIRROR:-}" "$(cat "$(dirname "$0")/bootstrap.sh")"
 . "$(dirname "$0")/bootstrap.sh"
 root=$work/root
 bootstrap "$root" "${packages[@]}"
 
-ln -sf "$(basename "$(echo "$root"/boot/vmlinuz-*)")" "$root/boot/vmlinuz"
-ln -sf "$(basename "$(echo "$root"/boot/initrd.img-*)")" "$root/boot/initrd.img"
-# GRUB boots the files that these links point to. With this setting, kernel upgrades update the links.
-echo 'link_in_boot = yes' >"$root/etc/kernel-img.conf"
-echo 'LABEL=root / ext4 defaults 0 1' >"$root/etc/fstab"
 chroot "$root" systemctl enable --quiet systemd-networkd
 if [ -n "$cloud" ]; then
     printf 'datasource_list: [NoCloud, None]\nssh_genkeytypes: [ed25519]\n' >"$root/etc/cloud/cloud.cfg.d/50-muster.cfg"
@@ -56,6 +59,24 @@ ExecStartPre=
 ExecStartPre=/bin/sh -c 'test -e /etc/ssh/ssh_host_ed25519_key || ssh-keygen -q -N "" -t ed25519 -f /etc/ssh/ssh_host_ed25519_key'
 ExecStartPre=/usr/sbin/sshd -t
 UNIT
+
+if [ -n "$archive" ]; then
+    mkdir -p "$root/etc/default/grub.d"
+    printf '%s\n' GRUB_DISTRIBUTOR=Debian GRUB_TIMEOUT=1 GRUB_CMDLINE_LINUX_DEFAULT=console=tty0 >"$root/etc/default/grub.d/10-muster.cfg"
+    # The install makes one for the machine's layout. A lower level of compression makes that faster.
+    rm "$root"/boot/initrd.img-*
+    echo COMPRESSLEVEL=3 >"$root/etc/initramfs-tools/conf.d/compression"
+    tar --create --numeric-owner --acls --xattrs --xattrs-include='*' --zstd --file "$work/root.tar.zst" --directory "$root" .
+    finish root.tar.zst
+    echo "debian: made $dir/root.tar.zst ($(stat -c %s "$dir/root.tar.zst") bytes)"
+    exit
+fi
+
+ln -sf "$(basename "$(echo "$root"/boot/vmlinuz-*)")" "$root/boot/vmlinuz"
+ln -sf "$(basename "$(echo "$root"/boot/initrd.img-*)")" "$root/boot/initrd.img"
+# GRUB boots the files that these links point to. With this setting, kernel upgrades update the links.
+echo 'link_in_boot = yes' >"$root/etc/kernel-img.conf"
+echo 'LABEL=root / ext4 defaults 0 1' >"$root/etc/fstab"
 
 # The root partition is as small as the image, so it grows to the size of the disk at the first start.
 cat >"$root/etc/systemd/system/grow-root.service" <<'UNIT'

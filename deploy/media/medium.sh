@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
 # Fills a directory with the files of a medium that Muster builds itself. `muster media add` runs this script.
 #
-#   medium.sh [--rebuild] [--disk FILE] disk|live|discovery DIR [PACKAGE…]
+#   medium.sh [--rebuild] [--disk FILE | --root FILE] disk|root|live|discovery DIR [PACKAGE…]
 #
 # `disk` is the installer with disk.img.gz: a Debian with cloud-init, or the image FILE. `live` is the rescue system.
+# `root` is the rescue system with root.archive, which it installs: a Debian with cloud-init, or the archive FILE.
 # `discovery` is the discovery system, with the agent that $AGENT names. $MUSTER_ARCH is x86_64, the default, or arm64.
 # DIR/about.txt says what the medium is. What was built is kept for the next time; --rebuild does not use it.
 set -euo pipefail
@@ -13,9 +14,10 @@ here=$(dirname "${BASH_SOURCE[0]}")
 # The files of the systems get their modes from this.
 umask 022
 
-rebuild= disk=
+rebuild= disk= archive=
 [ "$1" != --rebuild ] || { rebuild=yes; shift; }
 [ "$1" != --disk ] || { disk=$2; shift 2; }
+[ "$1" != --root ] || { archive=$2; shift 2; }
 recipe=$1 out=$2
 shift 2
 firmware=()
@@ -50,6 +52,8 @@ take_disk() {
     esac
     $unpack <"$source" 2>/dev/null | head -c 65536 >"$work/head" || true
     [ "$(hex "$work/head" 32769 5)" != 4344303031 ] || refuse "$disk is an ISO; run: muster media import ${disk@Q}"
+    [ "$(hex "$work/head" 257 5)" != 7573746172 ] ||
+        refuse "$disk is a tar archive; if it has a root file system, use --root in place of --disk, or else unpack it"
     [ "$(hex "$work/head" 510 2)" = 55aa ] ||
         refuse "$disk has no partition table; unpack it if it is an archive, or run: qemu-img convert -O raw ${disk@Q} disk.raw"
     echo "checking and compressing $disk"
@@ -59,12 +63,19 @@ take_disk() {
     esac >"$out/disk.img.gz" || refuse "cannot copy $disk; if it is damaged, download it again"
 }
 
-# build NAME OPTION PACKAGE…: runs NAME.sh, and copies its files. $made is then the day on which they were made.
+# take_archive FILE: copies a root archive, and notes what it has.
+take_archive() {
+    echo "checking $1"
+    "$here/root-archive.sh" "$1" >"$work/facts"
+    cp "$1" "$out/root.archive"
+}
+
+# build NAME[-VARIANT] OPTIONS PACKAGE…: runs NAME.sh, and copies its files. $made is then the day on which they were made.
 build() {
     local dir=$built/$1
     [ -z "$rebuild" ] || rm -rf "$dir"
     echo "$1: building"
-    "$here/$1.sh" $2 "$dir" "${@:3}" 7>&- | sed -u 's/to make it again, .*/for newer packages, add --rebuild/'
+    "$here/${1%-*}.sh" $2 "$dir" "${@:3}" 7>&- | sed -u 's/to make it again, .*/for newer packages, add --rebuild/'
     cp "$dir"/* "$out"
     made=$(date -r "$dir/.stamp" +%F)
 }
@@ -97,14 +108,15 @@ add_signed_loaders() {
 grep -qsx ID=debian /etc/os-release && [ "$(dpkg --print-architecture)" = amd64 ] ||
     refuse "this medium is built from Debian's packages; run the command on a host with Debian 12 or later for amd64, or" \
         "get its archive from a release of Muster and run: muster media import FILE.tar"
-[ -z "$disk" ] || [ ${#firmware[@]} = $# ] ||
-    refuse "with --disk, --package takes only firmware for the installer; set the param \`packages\` for the others"
-[ "$recipe" != disk ] || [ -n "$disk" ] || [ "$debian_arch" = amd64 ] ||
-    refuse "Muster builds its Debian image only for x86_64; get a cloud image for arm64, and add --disk FILE"
+[ -z "$disk$archive" ] || [ ${#firmware[@]} = $# ] ||
+    refuse "with --disk or --root FILE, --package takes only firmware for the installer; set the param \`packages\` for the others"
+[[ $recipe != disk && $recipe != root ]] || [ -n "$disk$archive" ] || [ "$debian_arch" = amd64 ] ||
+    refuse "Muster builds its Debian image only for x86_64; get a cloud image for arm64, and add --disk FILE or --root FILE"
 [ "$debian_arch" = amd64 ] || need readelf:binutils
 work=$(mktemp -d -p "${TMPDIR:-/var/tmp}")
 trap 'rm -rf "$work"' EXIT
 [ -z "$disk" ] || take_disk
+[ -z "$archive" ] || take_archive "$archive"
 
 # A build with other packages must not replace the files before they are copied.
 built=$cache/built make_agent='make agent'
@@ -124,8 +136,13 @@ elif [ "$recipe" = discovery ]; then
     build discovery '' "$@"
     install -m 644 "$AGENT" "$out/muster-agent"
     echo "version: $agent, Debian 12 of $made" >"$out/about.txt"
-elif [ -n "$disk" ]; then
-    echo "version: $(basename "$disk" | tr -d '\n')" >"$out/about.txt"
+elif [ -n "$disk$archive" ]; then
+    echo "version: $(basename "$disk$archive" | tr -d '\n')" >"$out/about.txt"
+elif [ "$recipe" = root ]; then
+    build debian-root '--cloud-init --root' "$@"
+    take_archive "$out/root.tar.zst"
+    rm "$out/root.tar.zst"
+    printf 'version: Debian 12 of %s\nsuite: bookworm\n' "$made" >"$out/about.txt"
 else
     build debian --cloud-init "$@"
     mv "$out/debian.img.gz" "$out/disk.img.gz"
@@ -136,4 +153,8 @@ fi
 # Older media lack this one, and work only with IPv4.
 echo "ipv6: yes" >>"$out/about.txt"
 [ "$recipe" != disk ] || build installer '' "${firmware[@]}"
+if [ "$recipe" = root ]; then
+    cat "$work/facts" >>"$out/about.txt"
+    build rescue '' "${firmware[@]}"
+fi
 add_signed_loaders

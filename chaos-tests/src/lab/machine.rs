@@ -187,6 +187,7 @@ impl Machine {
         }
         let mut child = qemu
             .args(arguments)
+            .stdin(Stdio::piped())
             .stdout(Stdio::piped())
             .stderr(Stdio::from(fs::File::create(
                 lab.dir().join(format!("{tap}-qemu.log")),
@@ -294,6 +295,16 @@ impl Machine {
             }),
             Err(error) => Err(error.context(format!("serial port:\n{}", self.tail()))),
         }
+    }
+
+    /// Types a line on its serial port.
+    pub fn type_line(&mut self, line: &str) -> Result<()> {
+        let keyboard = self
+            .child
+            .stdin
+            .as_mut()
+            .context("QEMU has no serial port")?;
+        Ok(write!(keyboard, "{line}\r")?)
     }
 
     /// Waits until the machine has switched itself off.

@@ -80,6 +80,18 @@ pub fn debian_image() -> Result<PathBuf> {
     Ok(assemble("debian", &["debian.img.gz"])?.join("debian.img.gz"))
 }
 
+/// A root archive with Debian and the small kernel for virtual machines, which takes minutes the first time.
+pub fn debian_root() -> Result<PathBuf> {
+    let dir = dir("root-virtual")?;
+    make(
+        "debian",
+        &["--virtual", "--cloud-init", "--root"],
+        &dir,
+        &["root.tar.zst"],
+    )?;
+    Ok(dir.join("root.tar.zst"))
+}
+
 /// The directory with `grubx64.efi` and `grub.0`.
 pub fn grub() -> Result<PathBuf> {
     assemble("grub", &["grubx64.efi", "grub.0"])

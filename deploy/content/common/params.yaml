@@ -43,6 +43,73 @@ description: How the disk is divided. The default is plain.
 schema: {enum: [plain, lvm, raid1], examples: [lvm, raid1]}
 ---
 kind: param
+name: install-storage
+description: >-
+  The partitions, RAID, LVM and file systems of an install, as a list of groups of disks. `muster machines storage` shows
+  the result. An empty list means none.
+schema:
+  type: [array, string]
+  maxLength: 0
+  format: storage-layout
+  examples:
+    - - disks: {serial: S4EVNX0N}
+        lvm: true
+        volumes: [{mount: /, size: 30G}, {mount: /var, size: 25%, fs: xfs, options: [nodev]}, {fs: swap, size: 8G}, {mount: /srv}]
+    - - {disks: {size: 480GB}, count: 2, raid: 1, volumes: [{mount: /}]}
+      - {disks: {serial: S4EVNX0N}, keep: true, volumes: [{mount: /data, fs: xfs}]}
+  items:
+    type: object
+    required: [volumes]
+    additionalProperties: false
+    properties:
+      name: {type: string}
+      disks:
+        if: {type: array}
+        then: {items: {$ref: "#/$defs/disk"}}
+        else: {$ref: "#/$defs/disk"}
+      count: {type: integer, minimum: 1}
+      raid: {type: [integer, string]}
+      lvm: {type: boolean}
+      encrypt: {type: boolean}
+      keep: {type: boolean}
+      volumes:
+        type: array
+        items:
+          type: object
+          additionalProperties: false
+          properties:
+            mount: {type: string}
+            size: {type: string}
+            fs: {enum: [ext4, xfs, swap]}
+            options: {type: [array, string], items: {type: string}}
+  # As in install-disk. A schema cannot refer to that of another param.
+  $defs:
+    disk:
+      description: a path below /dev, or a map with one of path, serial, wwn, model and size
+      type: [string, object]
+      pattern: &path '^/dev/[A-Za-z0-9_.:/+=@-]+$'
+      minProperties: 1
+      maxProperties: 1
+      additionalProperties: false
+      properties:
+        path: {description: a path below /dev, type: string, pattern: *path}
+        serial:
+          description: a serial in quotes, in ASCII and without spaces at its ends
+          type: [string, integer]
+          minimum: 1
+          maximum: 18446744073709551615
+          pattern: '^[!-~]([ -~]*[!-~])?$'
+        wwn:
+          description: a WWN of 16 to 32 hexadecimal digits
+          type: string
+          pattern: '^(0x|naa\.|eui\.)?[0-9A-Fa-f]{16,32}$'
+        model: {description: a part of the name of a model, type: string, pattern: '^[*]?[A-Za-z0-9][A-Za-z0-9 _.,()/+-]*[*]?$'}
+        size:
+          description: a size such as 480GB, 447.1G or >=1TB, nor largest or smallest
+          type: string
+          pattern: '^(largest|smallest|(>=|<=)? ?[0-9]{1,6}(\.[0-9]{1,3}|,[0-9]{1,2})? ?[MGTmgt](i?B|b)?)$'
+---
+kind: param
 name: install-passphrase
 description: >-
   Encrypts the system with LUKS. Somebody has to type it at each boot. It has 8 to 256 ASCII characters, and no space at

@@ -1,13 +1,18 @@
 kind: bootenv
 name: image
-description: Writes a disk image that cloud-init sets up
+description: Writes a disk image or a root archive that cloud-init sets up
 system: image
 # meta-data is Muster's own file. So is the network-config at the long path, which has DHCP on the machine's cards.
 kernel_args: >-
+  {% if medium.facts.root -%}
+  muster.image=/media/{{ medium.name }}/root.squashfs
+  muster.urls={{ machine.urls | join(sep=",") }} muster.token={{ machine.token }} muster.script=install-root.sh
+  {% else -%}
   muster.image=/media/{{ medium.name }}/disk.img.gz
   muster.urls={{ machine.urls | join(sep=",") }} muster.token={{ machine.token }} muster.script=choose-disk.sh
   muster.seed=meta-data,user-data,{{ "" if medium.facts.suite else "seed/vendor-data," }}{{ "" if params.network or params["network-hook"] else "var/lib/cloud/seed/nocloud/" }}network-config
   {% if medium.facts.suite %}muster.files=boot/grub/grub.cfg {% endif -%}
+  {% endif -%}
   {% include "common/initrd-args" %}
 files:
   - {path: choose-disk.sh, template: image/choose-disk.sh}
@@ -15,5 +20,7 @@ files:
   - {path: seed/vendor-data, template: image/vendor-data}
   - {path: network-config, template: image/network-config}
   - {path: boot/grub/grub.cfg, template: image/grub.cfg}
+  - {path: install-root.sh, template: image/root/install.sh}
+  - {path: passphrase, template: common/passphrase, https_only: true}
 checks: image/checks
 installs: true

@@ -1,4 +1,4 @@
 name: image
 version: 1.4.0
-description: Writes a disk image that cloud-init sets up
+description: Writes a disk image or a root archive that cloud-init sets up
 requires: [common]

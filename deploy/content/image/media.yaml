@@ -1,13 +1,28 @@
 arches: {x86_64: {kernel: vmlinuz}, arm64: {kernel: Image}}
 forms:
   - has: {disk.img.gz: [], about.txt: []}
-    boot: {kernel: '${kernel}', initrds: [initrd.img], shim: shim.efi, grub: grub.efi}
-    version: [{file: about.txt, find: '(?m)^version: (.+)$'}]
+    boot: &boot {kernel: '${kernel}', initrds: [initrd.img], shim: shim.efi, grub: grub.efi}
+    version: &version [{file: about.txt, find: '(?m)^version: (.+)$'}]
     facts:
       # Only the Debian that Muster builds has this.
-      suite: {file: about.txt, find: '(?m)^suite: ([a-z]+)$'}
+      suite: &suite {file: about.txt, find: '(?m)^suite: ([a-z]+)$'}
       # Older media lack this, and cannot use a bond or a VLAN.
-      network: {file: about.txt, find: '(?m)^network: ([a-z]+)$'}
+      network: &network {file: about.txt, find: '(?m)^network: ([a-z]+)$'}
       # Older media lack this, and work only with IPv4.
-      ipv6: {file: about.txt, find: '(?m)^ipv6: (yes)$'}
+      ipv6: &ipv6 {file: about.txt, find: '(?m)^ipv6: (yes)$'}
+  # The rescue system installs it. deploy/media/root-archive.sh says what the facts mean.
+  - has: {root.archive: [], root.squashfs: [], about.txt: []}
+    boot: *boot
+    version: *version
+    facts:
+      suite: *suite
+      network: *network
+      ipv6: *ipv6
+      root: {file: about.txt, find: '(?m)^root: (gzip|xz|zstd|none)$'}
+      root_sha256: {file: about.txt, find: '(?m)^root_sha256: ([0-9a-f]{64})$'}
+      root_bytes: {file: about.txt, find: '(?m)^root_bytes: ([0-9]+)$'}
+      family: {file: about.txt, find: '(?m)^family: (debian|el)$'}
+      kernel: {file: about.txt, find: '(?m)^kernel: (\S+)$'}
+      tools: {file: about.txt, find: '(?m)^tools: (.+)$'}
+      sizes: {file: about.txt, find: '(?m)^sizes: (.+)$'}
 fetch: {build: disk}

@@ -101,6 +101,57 @@ fn a_machine_is_accepted_and_its_order_names_the_disk() {
 }
 
 #[test]
+fn a_storage_layout_is_shown_on_the_discovered_disks() {
+    let (desk, site) = site();
+    report(&desk, &site);
+    desk.done("machines accept 7xk2q53 --name web1");
+    desk.done("content install common");
+    let set = |layout: &str| {
+        fs::write(desk.path("layout.yaml"), layout).unwrap();
+        "params set install-storage -f layout.yaml --machine web1"
+    };
+    desk.done(set("
+- {disks: {serial: S4EVNX0A}, lvm: true, volumes: [{mount: /, size: 30G}, {mount: /var, size: 50%, fs: xfs}]}
+- {disks: {serial: S4EVNX0B}, keep: true, volumes: [{mount: /data}]}"));
+    let shown = desk.done("machines storage web1");
+    let rows: Vec<String> = shown
+        .lines()
+        .map(|row| row.split_whitespace().collect::<Vec<_>>().join(" "))
+        .collect();
+    assert_eq!(
+        rows[1..],
+        [
+            "sda disk 894.1G ERASED serial S4EVNX0A",
+            "├─sda1 part 4M",
+            "├─sda2 part 600M vfat /boot/efi",
+            "├─sda3 part 2G ext4 /boot",
+            "└─sda4 part 891.5G",
+            "├─root lvm 30G ext4 /",
+            "└─var lvm 445.7G xfs /var",
+            "sdb disk 894.1G kept serial S4EVNX0B, blank when discovered",
+            "└─sdb1 part 894.1G ext4 /data",
+        ]
+    );
+
+    desk.done(set(
+        "- {disks: {size: 960GB}, count: 2, raid: 1, volumes: [{mount: /, size: 2T}]}",
+    ));
+    desk.check(
+        "machines storage web1",
+        0,
+        "sda has 915527 MiB, but the volumes need",
+    );
+    let refused = desk
+        .command(set("- {volumes: [{mount: /}, {mount: /var}]}"))
+        .output()
+        .unwrap();
+    assert!(
+        String::from_utf8_lossy(&refused.stderr).contains("only one volume can take the rest"),
+        "{refused:?}"
+    );
+}
+
+#[test]
 fn a_stranger_gets_no_secure_param() {
     let (desk, site) = site();
     let arguments = "all={{ params | json }}";

@@ -51,30 +51,12 @@ $list"
 {% set wanted = [{"path": it} if it is string else it for it in (given if given is array else [given])] -%}
 {#- The same size or model twice stands for a pair of equal disks. -#}
 {% set count = 2 if wanted | length == 2 and wanted[0] == wanted[1] and (wanted[0].size or wanted[0].model) else 1 -%}
-{% set decimal = {"M": 1, "G": 1000, "T": 1000000} -%}
-{% set binary = {"M": 1.048576, "G": 1073.741824, "T": 1099511.627776} -%}
 # muster_disks: prints the devices to install on, one on each line. If there is any doubt, it prints none and fails.
 muster_disks() (
     udevadm settle >/dev/null 2>&1 || true
     chosen=
 {%- for it in (wanted[:1] if count == 2 else wanted) %}
-    set -- $(muster_disks_with {% if it.path %}path {{ it.path | shell }}
-    {%- elif it.serial %}serial {{ it.serial | shell }}
-    {%- elif it.wwn %}wwn {{ it.wwn | lower | split(pat=".") | last | trim_start(pat="0x") | shell }}
-    {%- elif it.model %}model {{ it.model | lower | replace(from="_", to=" ") | trim(pat="*") | trim | shell }}
-    {%- elif not it %}any
-    {%- elif it.size in ["largest", "smallest"] %}{{ it.size }}
-    {%- else %}
-        {%- set written = it.size | upper | replace(from=",", to=".") %}
-        {%- set unit = [c for c in written if c in "MGT"] | first %}
-        {%- set each = decimal[unit] if unit ~ "B" in written else binary[unit] %}
-        {%- set size = [c for c in written if c in "0123456789."] | join(sep="") | float * each %}
-        {#- lsblk writes no B, and rounds to one decimal. #}
-        {%- set margin = size * 0.01 if "B" in written else each * 0.05 + 1 %}
-        {%- set least = size if "B" in written else size - margin %}
-        {%- set limits = [least] if ">" in written else [0 if "<" in written else size - margin, size + margin] -%}
-        size {{ [limit | round(method="floor") | int for limit in limits] | join(sep=" ") }}
-    {%- endif %})
+    set -- $(muster_disks_with {% include "common/disk-selector" %})
     if [ $# -ne {{ count }} ]; then
         muster_no_disk {% if it %}"$# disks fit "{{ it | json | shell }}" of param install-disk, but exactly {{ count }} must"
         {%- else %}"The machine has $# disks, and param install-disk names none"{% endif %}

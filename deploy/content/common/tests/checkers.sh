@@ -67,18 +67,58 @@ check_initrd_network() {
         route1=203.0.113.0/24,192.0.2.2
 }
 
+# The disk nvme0n1 is blank.
+add_disks_for_layouts() {
+    local name
+    disk sdb 480103
+    for name in sdc sdd sde sdf; do disk $name 4000787; done
+    truncate -s $(($(<"$root/sys/block/nvme0n1/size") * 512)) "$root/dev/nvme0n1"
+    printf '#!/bin/sh\necho "${0##*/} $*" >>/commands\n' | tee "$root"/bin/{sfdisk,mkfs.xfs} >/dev/null
+    chmod +x "$root"/bin/{sfdisk,mkfs.xfs}
+    echo 'blkid() { case $* in *"-s UUID"*) echo 1234 ;; *"-s TYPE -o value"*) cat /files/type ;; esac; }' >>"$root/mocks"
+}
+
+# check_kept_disk SCRIPT SYSTEM_FOLDER: /data is on nvme0n1, which is formatted only if it is blank. The script has just
+# run, and so has the one at the end of the install.
+check_kept_disk() {
+    local part=$root/sys/block/nvme0n1/nvme0n1p1
+    has_lines "$root/commands" 'mkfs.xfs -qf /dev/nvme0n1p1'
+    has_lines "$root/$2/etc/fstab" 'UUID=1234 /data xfs defaults 0 0'
+
+    echo data | dd "of=$root/dev/nvme0n1" conv=notrunc status=none
+    machine_for "$rendering" bios
+    check_stops unrecognised "$1"
+    grep -q 'keeps /dev/nvme0n1, which is not blank' "$root/reports"
+
+    mkdir "$part"
+    echo PARTNAME=muster-keep | tee "$part/partition" >"$part/uevent"
+    machine_for "$rendering" bios
+    echo xfs >"$root/files/type"
+    inside "$1" >&2
+    if grep nvme0n1 "$root/commands" >&2; then false; fi
+    has_lines "$root/run/muster-storage/kept/fstab" 'UUID=1234 /data xfs defaults 0 0'
+
+    mv "$part" "$root/sys/block/sda/sda1"
+    machine_for "$rendering" bios
+    check_stops swapped "$1"
+    grep -q 'would erase /dev/sda, which has a kept volume' "$root/reports"
+    rm -r "$root"
+}
+
 # machine_for RENDERING bios|efi: a fresh machine that has what the examples of install-disk name.
 machine_for() {
     local disks=one
     ! grep -q '"install-disk"' "$1/params.json" || disks=two
+    ! grep -q '"install-storage":\[{' "$1/params.json" || disks=many
     if [ ! -d $disks ]; then
         machine $disks
         disk nvme0n1 2000398 device/serial=S4EVNX0N wwid=eui.5002538e40a1b2c3
         [ $disks = one ] || disk sda 480103 serial=SECOND
+        [ $disks != many ] || add_disks_for_layouts
         mkdir -p "$root"/{mnt/sysroot,target}/{root,etc/{sudoers.d,dnf,netplan,cloud/cloud.cfg.d}}
     fi
     root=$disks
-    rm -rf "$root"/{files,agent,reports,order,commands,waits,grubby,sys/firmware/*,tmp/muster,run/muster,run/udev/data/*}
+    rm -rf "$root"/{files,agent,reports,run/muster-storage,order,commands,waits,grubby,sys/firmware/*,tmp/muster,run/muster,run/udev/data/*}
     find "$root"/{mnt,target} -type f -delete
     mkdir "$root/sys/firmware/$2"
     cp -r "$1" "$root/files"

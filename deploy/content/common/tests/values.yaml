@@ -36,9 +36,12 @@ beside:
   # An empty text switches off what a profile has set.
   timezone:
     - {install-passphrase: "", registration: "", install-layout-hook: "", packages-hook: "", network-hook: "", install-late: "",
-       answers-hook: "", install-early: "", proxy-credentials: "", ca-certificates: "", repositories: []}
+       answers-hook: "", install-early: "", proxy-credentials: "", ca-certificates: "", repositories: [],
+       install-storage: []}
   install-passphrase:
     - {install-layout: lvm}
+    - {install-storage: [{disks: {size: 480GB}, count: 2, raid: 1, volumes: [{mount: /, size: 50G}, {fs: swap, size: 8G}]}]}
+    - {install-storage: [{disks: {size: 4TB}, count: 4, raid: 10, lvm: true, volumes: [{mount: /, size: 10%}, {mount: /srv}]}]}
     - {install-layout: raid1, install-disk: [{serial: S4EVNX0N}, /dev/sda]}
 
 # Texts that would break each script and answer file in which they were not quoted.
@@ -54,6 +57,14 @@ odd:
 wrong:
   install-disk: [sda, "/dev/sda; reboot", {}, {serial: ""}, {size: big}, {serial: A, size: 1TB}, {vendor: X}, [/dev/sda]]
   install-layout: [zfs]
+  install-storage:
+    - lvm
+    - [{volumes: [{mount: /var}]}]
+    - [{volumes: [{mount: /, size: big}]}]
+    - [{volumes: [{mount: /}, {mount: "/a; reboot", size: 1G}]}]
+    - [{volumes: [{mount: /, options: ["$(reboot)"]}]}]
+    - [{disks: {vendor: X}, volumes: [{mount: /}]}]
+    - [{disks: {size: 1TB}, raid: 5, count: 2, volumes: [{mount: /}]}]
   install-passphrase: [short, "two lines\nof text"]
   root-password-hash: [clear-text, $1$old$md5, $6$salt$cutcutcutcutcutcutcutcutcutcutcutcutcutcutcutcutcutcutcut]
   admin-password-hash: [clear-text]

@@ -48,7 +48,7 @@ for rendering; do
         check_end
         [ "$(cat "$root/commands" | grep -c ^wipefs || true)" = 0 ]
         # Each disk of a RAID needs a biosboot. Anaconda only warns of the second one, but ksvalidator fails on warnings.
-        sed -i '/^part biosboot/{n;/^part biosboot/d}' "$root/tmp/muster/disks.ks"
+        sed -i '/^part biosboot/{:more;n;/^part biosboot/{s/.*//;b more}}' "$root/tmp/muster/disks.ks"
         sed -e "/^%include.*sources/r $root/tmp/muster/sources.ks" -e "/^%include.*disks/r $root/tmp/muster/disks.ks" \
             -e '/^%include/d' "$rendering/ks.cfg" >"$made.$firmware"
     done
@@ -57,6 +57,10 @@ for rendering; do
     [ ! -s "$rendering/encryption" ] || grep -qFf "$rendering/encryption" "$root/tmp/muster/disks.ks"
 
     [[ $rendering != *-own-sources ]] || check_own_sources
+    if grep -q '"keep":true' "$rendering/params.json"; then
+        grep -qx 'ignoredisk --only-use=sda,sdb' "$made.efi"
+        check_kept_disk pre mnt/sysroot
+    fi
     if [[ $rendering = *-commands-in-hook ]]; then
         read_kickstart "$made.efi" >said
         has_lines said 'selinux 2' 'site http://packages.example.org/site direct'

@@ -3,6 +3,7 @@
 {% include "common/report.sh" %}
 {% include "common/redact.sh" %}
 {% include "common/disks.sh" %}
+{% include "common/boot-entries.sh" %}
 {% include "common/boot-order.sh" %}
 {% include "common/forget.sh" %}
 {% include "common/confirm-install.sh" %}
@@ -51,15 +52,6 @@ check_config() {
         refuse "the user data or a hook is not valid JSON with an ignition.version of 3.x"
 }
 
-# Replaces the UEFI entry of an earlier install. Some firmware boots no disk without an entry.
-add_boot_entry() {
-    [ -d /sys/firmware/efi ] || return 0
-    efibootmgr | cut -f 1 | sed -n "s/^Boot\([0-9A-F]\{4\}\)[* ] $entry\$/\1/p" | while read -r number; do
-        efibootmgr --quiet --delete-bootnum --bootnum "$number"
-    done
-    efibootmgr --quiet --create --disk "$disk" --part "$esp" --label "$entry" --loader "$loader"
-}
-
 # After a failure, the machine stays in the live OS with the log on its console.
 report_failure() {
     cat install.log
@@ -91,7 +83,8 @@ trap '[ $? = 0 ] || report_failure' EXIT
     muster_confirm_install
     forget "${disk#/dev/}"
     write_disk
-    add_boot_entry || echo "The UEFI boot entry could not be added; check it in the firmware." >>"$muster_notes"
+    muster_replace_boot_entries "$entry" "$loader" "$esp" "$disk" ||
+        echo "The UEFI boot entry could not be added; check it in the firmware." >>"$muster_notes"
     muster_boot_order env
     sync
 ) >install.log 2>&1

@@ -33,7 +33,7 @@ muster_trust_certificates ""
 {%- if params.locale %}
 [ ! -e /etc/locale.gen ] || echo {{ params.locale | shell }} UTF-8 >>/etc/locale.gen
 {%- endif %}
-{%- if arguments and not medium.facts.suite %}
+{%- if arguments and not medium.facts.suite and not medium.facts.root %}
 {% include "common/keep-args.sh" %}
 {%- endif %}
 {%- if params.keyboard %}

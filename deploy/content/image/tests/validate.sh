@@ -68,6 +68,32 @@ END
     has_lines "$root/commands" 'growpart /dev/sda 3' 'lvextend --resizefs --extents +500 /dev/mapper/vg-root'
 }
 
+# install_root COMMANDS: runs them with the functions of the installer of root archives. The first node breaks off.
+install_root() {
+    { sed '/^export PATH/,$d' "$rendering/install-root.sh"; cat <<'END'; echo "$1"; } >steps
+unset -f awk
+cd /tmp
+first_node_fails() {
+    while [ "$1" != --range ]; do shift; done
+    start=${2%-*} limit=99
+    [ -e broken ] || limit=2
+    : >broken
+    printf archive | tail -c +$((start + 1)) | head -c $limit >"$4"
+    [ $limit != 2 ]
+}
+END
+    inside steps
+}
+
+check_root_archive() {
+    machine_for "$rendering" bios
+    [ "$(install_root 'curl() { first_node_fails "$@"; }; pieces 7')" = archive ]
+    install_root 'muster_check_storage && check_room' >&2
+    [ ! -e "$root/reports" ]
+    if install_root 'space1=1200; check_room' >&2; then false; fi
+    grep -q '/ has 888 MiB, but needs 1022 MiB' "$root/reports"
+}
+
 check_lvm_growth "$1"
 echo 'again() { exit 1; }; . /files/choose-disk.sh' >choose-disk
 machine_for "$1" bios
@@ -75,6 +101,7 @@ check_stops cancelled choose-disk
 
 for rendering; do
     [[ $rendering != *-own-sources ]] || check_own_sources "$rendering"
+    [[ $rendering != *-root-archive ]] || check_root_archive
     if [[ $rendering = *-trunk ]]; then
         check_rhel_network "$rendering" sysconfig
         check_rhel_network "$rendering" network-manager

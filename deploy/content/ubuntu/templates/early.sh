@@ -36,7 +36,13 @@ faults=$(muster_apt_repository_faults)
 muster_early
 {% endif -%}
 {% include "common/disks.sh" -%}
+{% include "common/volume-group.sh" -%}
+{% if params["install-storage"] %}{% include "common/storage.sh" %}
+muster_check_storage
+disks=$erased
+{% else -%}
 disks=$(muster_disks)
+{% endif -%}
 {% if params["install-passphrase"] -%}
 muster_secret passphrase >passphrase
 {% endif -%}
@@ -48,9 +54,17 @@ for disk; do
     [ "/dev/$same" = "$disk" ] || stop "The installer cannot tell $same apart, which have the serial $serial. Detach all but one"
 done
 if [ -d /sys/firmware/efi ]; then uefi=true bios=false; else uefi=false bios=true; fi
-{% include "common/volume-group.sh" -%}
-for pair in "GROUP=$(muster_volume_group "$@")" "DISK1=$1" "DISK2=${2:-none}" UEFI=$uefi BIOS=$bios KEYFILE=/run/muster/passphrase; do
-    sed -i "s|: MUSTER_${pair%=*}\$|: ${pair#*=}|" /autoinstall.yaml
-done
+fill_in() {
+    for pair; do sed -i "s|: MUSTER_${pair%=*}\$|: ${pair#*=}|" /autoinstall.yaml; done
+}
+fill_in UEFI=$uefi BIOS=$bios KEYFILE=/run/muster/passphrase
+{%- if params["install-storage"] %}
+{%- for group in storage_plan.groups %}{% if not group.keep %}{% include "ubuntu/storage-group.sh" %}{% endif %}{% endfor %}
+{%- else %}
+fill_in "GROUP=$(muster_volume_group "$@")" "DISK1=$1" "DISK2=${2:-none}"
+{%- endif %}
 muster_confirm_install
+{%- if params["install-storage"] and [group for group in storage_plan.groups if group.keep] %}
+muster_make_kept || { muster_report failed "A blank disk that the storage layout keeps could not be formatted."; exit 1; }
+{%- endif %}
 muster_report "" "installing on $*" || true

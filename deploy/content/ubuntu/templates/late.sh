@@ -1,5 +1,9 @@
 set -e
 . /run/muster/report.sh
+{%- if params["install-storage"] %}
+{% include "common/storage-mount-kept.sh" -%}
+muster_mount_kept /target
+{%- endif %}
 {%- if params["ca-certificates"] %}
 {% include "common/certificates.sh" -%}
 muster_trust_certificates /target curtin in-target --target=/target --

@@ -31,6 +31,10 @@ json.dump(answers, sys.stdout)' <"$rendering/user-data" >answers.json
     check_cloud_config first-boot
     for file in "$root"/target/etc/netplan/*; do check_netplan "$file"; done
 
+    if grep -q '"keep":true' "$rendering/params.json"; then
+        if grep nvme0n1 "$root/autoinstall.yaml" | grep path: >&2; then false; fi
+        check_kept_disk early target
+    fi
     [[ $rendering != *-mirror ]] || check_causes error 'mirror: http://packages.example.org/linux'
 
     if [[ $rendering = *-own-sources ]]; then

@@ -35,6 +35,7 @@ const SCRIPTS: &[(&str, &str)] = scripts![
     "netboot.sh",
     "network-arguments.sh",
     "rescue.sh",
+    "root-archive.sh",
     "target.sh"
 ];
 
@@ -51,6 +52,10 @@ pub struct Options {
     /// Your own disk image with cloud-init: qcow2, or raw, also compressed with gzip, xz or zstd.
     #[arg(long, value_name = "FILE")]
     disk: Option<PathBuf>,
+    /// A root file system with cloud-init, as a tar archive with gzip, xz or zstd. Without FILE, Debian is built in this form.
+    #[arg(long, value_name = "FILE", conflicts_with = "disk")]
+    #[allow(clippy::option_option)] // This is how clap takes a flag whose value is optional.
+    root: Option<Option<PathBuf>>,
     /// The agent for the discovery system [default: that of the package, or `muster-agent` or `muster-agent-arm64` beside this program].
     #[arg(long, value_name = "FILE")]
     agent: Option<PathBuf>,
@@ -65,7 +70,11 @@ pub struct Options {
 impl Options {
     /// Whether one of the flags was given.
     pub fn any(&self) -> bool {
-        self.disk.is_some() || self.agent.is_some() || !self.packages.is_empty() || self.rebuild
+        self.disk.is_some()
+            || self.root.is_some()
+            || self.agent.is_some()
+            || !self.packages.is_empty()
+            || self.rebuild
     }
 }
 
@@ -78,15 +87,24 @@ pub fn make(
     proxy: Option<&str>,
     out: &Path,
 ) -> Result<(), Error> {
+    if *recipe != Recipe::Disk && (options.disk.is_some() || options.root.is_some()) {
+        return Err(Error::Usage(
+            "this OS writes no image; leave out --disk and --root".to_owned(),
+        ));
+    }
     let cannot_run = |error| Error::Failed(format!("cannot run the build scripts: {error}"));
     let scripts = unpack().map_err(cannot_run)?;
     let mut command = Command::new("bash");
     command.arg(scripts.path().join("medium.sh"));
     command.args(options.rebuild.then_some("--rebuild"));
     if let Some(disk) = &options.disk {
-        command.arg("--disk").arg(own_disk(*recipe, disk)?);
+        command.arg("--disk").arg(own_file("--disk", disk)?);
+    }
+    if let Some(Some(archive)) = &options.root {
+        command.arg("--root").arg(own_file("--root", archive)?);
     }
     command.arg(match recipe {
+        Recipe::Disk if options.root.is_some() => "root",
         Recipe::Disk => "disk",
         Recipe::Live => "live",
         Recipe::Discovery => "discovery",
@@ -152,15 +170,15 @@ fn run_with_progress(mut command: Command) -> io::Result<ExitStatus> {
 }
 
 /// The absolute path of the user's image, which no tool takes for a flag or a URL.
-fn own_disk(recipe: Recipe, disk: &Path) -> Result<PathBuf, Error> {
-    let refused = |problem: &str| Error::Usage(format!("--disk {}: {problem}", disk.display()));
-    if recipe != Recipe::Disk {
-        return Err(refused("this OS writes no image; leave the flag out"));
+fn own_file(flag: &str, file: &Path) -> Result<PathBuf, Error> {
+    let refused = |problem: &str| Error::Usage(format!("{flag} {}: {problem}", file.display()));
+    if file.is_dir() {
+        return Err(refused("this is a directory; name an image or an archive"));
     }
-    if !disk.is_file() {
+    if !file.is_file() {
         return Err(refused("there is no such file; download the image first"));
     }
-    let readable = fs::File::open(disk).and_then(|_| std::path::absolute(disk));
+    let readable = fs::File::open(file).and_then(|_| std::path::absolute(file));
     readable.map_err(|error| refused(&error.to_string()))
 }
 

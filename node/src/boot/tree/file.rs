@@ -202,7 +202,13 @@ fn withhold_from_tenant(state: &State, machine: &Machine, params: &mut Map<Strin
 /// its token, which travels in clear text, would be enough to read them.
 fn withhold_secrets(state: &State, machine: &Machine, params: &mut Map<String, Value>) {
     let bootenv = state.bootenv(&machine.bootenv);
-    let all = bootenv.is_some_and(|it| it.files.iter().any(|file| file.https_only));
+    // The built-in bootenv `image` had no such file in 0.6.0, so sites may rely on its `params.json`.
+    let pack = state.content_with(model::ObjectKind::Bootenv, &machine.bootenv);
+    let is_image = pack.is_some_and(|pack| pack.name == "image");
+    let is_restricting = |file: &RenderedFile| {
+        file.https_only && !(is_image && file.template == "common/passphrase")
+    };
+    let all = bootenv.is_some_and(|it| it.files.iter().any(is_restricting));
     for (name, found) in state.params(Some(machine)) {
         let is_secret = matches!(found.value, Kept::Sealed(_)) || state.is_secure(name);
         let uses = |pack: &model::Content| pack.uses_param(bios_passwords::param_of(name));

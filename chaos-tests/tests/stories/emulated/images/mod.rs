@@ -6,6 +6,7 @@ mod memtest;
 mod own;
 mod repository;
 mod rescue;
+mod root;
 mod user_data;
 
 use std::fs::File;
@@ -26,7 +27,7 @@ const STEP: Duration = Duration::from_secs(1800);
 /// In the last message of cloud-init.
 const SET_UP: &str = "Datasource DataSourceNoCloud";
 
-/// Three nodes, the machine `web1`, and an operator whose SSH key the site has.
+/// A cluster, the machine `web1`, and an operator whose SSH key the site has.
 struct Site {
     cluster: Cluster,
     operator: Host,
@@ -34,7 +35,11 @@ struct Site {
 
 impl Site {
     fn run(story: impl FnOnce(&Self) -> Result<()>) -> Result<()> {
-        let cluster = Cluster::found(3)?;
+        Self::with_nodes(3, story)
+    }
+
+    fn with_nodes(nodes: u8, story: impl FnOnce(&Self) -> Result<()>) -> Result<()> {
+        let cluster = Cluster::found(nodes)?;
         cluster.apply(content::SUBNET)?;
         cluster.apply(&format!("kind: machine\nname: web1\nmacs: [\"{MAC}\"]\n"))?;
         let operator = cluster.lab().host("admin", Some([10, 77, 0, 3].into()))?;

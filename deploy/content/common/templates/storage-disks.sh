@@ -1,0 +1,71 @@
+{#- Chooses the disks of the storage plan. It needs common/disks.sh. -#}
+# muster_storage_fault REASON: reports why the layout cannot be installed, with all disks, and fails.
+muster_storage_fault() (
+    text="$1. Nothing was erased.
+$(muster_list_marked_disks)"
+    printf '%s\n' "$text" >&2
+    muster_report failed "$text" >&2
+    exit 1
+)
+
+# muster_add_members COUNT DESCRIPTION KEY…: adds the disks that fit a selector to $members.
+muster_add_members() {
+    wanted=$1 described=$2
+    shift 2
+    set -- $(muster_disks_with "$@")
+    [ $# = "$wanted" ] || muster_storage_fault "$described must fit $wanted of the disks, but fits $#" || return
+    for disk; do
+        identity="<$(muster_identity "$disk")>" reason=$(muster_why_unusable "$disk")
+        case $named in *"$identity"*) reason="The storage layout names /dev/$disk twice, or by two paths" ;; esac
+        [ -z "$reason" ] || muster_storage_fault "$reason" || return
+        named=$named$identity members="${members:+$members }/dev/$disk"
+    done
+}
+
+# muster_measure_members LEAST RESERVED: sets $space to what the smallest of $members has for volumes, in MiB.
+muster_measure_members() {
+    space=
+    for disk in $members; do
+        size=$(($(cat "/sys/block/${disk#/dev/}/size") / 2048))
+        [ $size -ge "$1" ] || muster_storage_fault "$disk has $size MiB, but the storage layout needs $1 MiB on it" || return
+        [ $((size - $2)) -ge "${space:-$size}" ] || space=$((size - $2))
+    done
+}
+
+# muster_partition_names DISK: prints a line for each partition, with its name in the GPT.
+muster_partition_names() (
+    for part in "/sys/block/${1#/dev/}/${1#/dev/}"*; do
+        [ ! -e "$part/partition" ] || echo "$(sed -n 's/^PARTNAME=//p' "$part/uevent")"
+    done
+)
+
+# A mistake in a selector or a profile must not erase what an earlier layout has kept.
+muster_spare_kept_disks() {
+    for disk in $erased; do
+        muster_partition_names "$disk" | muster_has_line muster-keep || continue
+        muster_storage_fault "The storage layout would erase $disk, which has a kept volume. Correct the layout, or erase that disk with the task erase"
+        return
+    done
+}
+
+# muster_choose_disks: sets diskN for each disk of the plan, membersN and spaceN for each group, and $erased.
+muster_choose_disks() {
+    udevadm settle >/dev/null 2>&1 || true
+    named= erased=
+{%- for group in storage_plan.groups %}
+    members=
+    {%- for chosen in group.selectors %}
+    {%- set it = {"path": chosen.selector} if chosen.selector is string else chosen.selector or {} %}
+    {%- set described = "In group " ~ group.number ~ " of the storage layout, " ~ ((it | json) if it else "the default without param install-disk") %}
+    muster_add_members {{ chosen.count }} {{ described | shell }} {% include "common/disk-selector" %} || return
+    {%- endfor %}
+    muster_measure_members {{ group.least_mib }} {{ group.reserved_mib }} || return
+    members{{ group.number }}=$members space{{ group.number }}=$space
+    set -- $members
+    {% for number in group.disks %}{{ "" if loop.first else " " }}disk{{ number }}=${{ "{" ~ loop.index ~ "}" }}{% endfor %}
+    {%- if not group.keep %}
+    erased="${erased:+$erased }$members"
+    {%- endif %}
+{%- endfor %}
+    muster_spare_kept_disks
+}

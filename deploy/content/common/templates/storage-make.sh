@@ -1,0 +1,64 @@
+# The steps that build a group of disks. Each works on $device, and leaves there what it has built.
+muster_make_table() {
+    start=1
+    for pair; do
+        printf 'start=%sMiB, size=%sMiB, type=%s, name=%s\n' $start "${pair%:*}" "${pair#*:}" "$partition_name"
+        start=$((start + ${pair%:*}))
+    done >"$records/table"
+    for disk in $members; do
+        sfdisk --quiet --label gpt --wipe always --wipe-partitions always "$disk" <"$records/table" || return
+    done
+    udevadm settle
+}
+# muster_make_raid NAME LEVEL METADATA
+muster_make_raid() {
+    mdadm --create "/dev/md/$1" --quiet --run --homehost=any --level="$2" --metadata="$3" \
+        --raid-devices="$(echo $device | wc -w)" $device && udevadm settle || return
+    device=/dev/md/$1
+    # The array is synchronised once the OS runs. Until then, that would slow the install down.
+    echo 1000 2>/dev/null >"/sys/block/$(basename "$(readlink -f "$device")")/md/sync_speed_max" || true
+    wipefs --quiet --all "$device" && muster_record_raid "$1"
+}
+muster_make_luks() {
+    cryptsetup luksFormat --batch-mode --type luks2 --key-file "$muster_key_file" "$device" &&
+        cryptsetup open --key-file "$muster_key_file" "$device" "$1" && muster_record_luks "$1"
+}
+# muster_make_volume_group NAME
+muster_make_volume_group() {
+    volume_group=$(wanted_name=$1 muster_volume_group)
+    echo "rd.lvm.vg=$volume_group" >>"$records/arguments"
+    lvm vgcreate --quiet --yes --physicalextentsize 4m "$volume_group" "$device"
+}
+# muster_make_volume NAME MIB
+muster_make_volume() {
+    device=/dev/$volume_group/$1
+    lvm lvcreate --quiet --yes --wipesignatures y --name "$1" --size "${2}m" "$volume_group"
+}
+# muster_make_file_system TYPE MOUNT OPTIONS. It leaves out the features of ext4 that older OSes lack.
+muster_make_file_system() {
+    case $1 in
+        ext4) mkfs.ext4 -qF -O '^metadata_csum_seed' "$device" ;;
+        xfs) mkfs.xfs -qf ${muster_xfs_options:-} "$device" ;;
+        vfat) mkfs.fat -F 32 -s 1 "$device" ;;
+        swap) mkswap --force "$device" ;;
+    esac && muster_record_file_system "$@"
+}
+
+# These note what the OS needs to find a device, in the folder $records.
+muster_record_raid() {
+    uuid=$(mdadm --detail --export "$device" | sed -n 's/^MD_UUID=//p') && [ -n "$uuid" ] || return
+    echo "ARRAY /dev/md/$1 UUID=$uuid" >>"$records/mdadm.conf"
+    echo "rd.md.uuid=$uuid" >>"$records/arguments"
+}
+muster_record_luks() {
+    uuid=$(cryptsetup luksUUID "$device") || return
+    echo "$1 UUID=$uuid none luks" >>"$records/crypttab"
+    echo "rd.luks.uuid=$uuid" >>"$records/arguments"
+    device=/dev/mapper/$1
+}
+muster_record_file_system() {
+    uuid=$(blkid -p -s UUID -o value "$device") && [ -n "$uuid" ] || return
+    case $1:$2 in ext4:/) pass=1 ;; ext4:* | vfat:*) pass=2 ;; *) pass=0 ;; esac
+    echo "UUID=$uuid $2 $1 $3 0 $pass" >>"$records/fstab"
+    echo "$2 $device $1" >>"$records/mounts"
+}

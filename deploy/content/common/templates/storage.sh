@@ -1,0 +1,35 @@
+{#- The storage plan for the shell. It needs common/disks.sh and common/volume-group.sh. Kept groups are always built
+    here; an installer that sets `builds_all` gets the others too. -#}
+{%- set has_kept = [group.number for group in storage_plan.groups if group.keep] -%}
+muster_storage=/run/muster-storage
+{% include "common/storage-disks.sh" %}
+{%- if has_kept or builds_all %}
+{% include "common/storage-make.sh" %}
+# muster_use_partition NUMBER: sets $device to this partition of each of $members, or to a kept disk that has none.
+muster_use_partition() {
+    device=
+    for disk in $members; do
+        case $disk in *[0-9]) part=${disk}p$1 ;; *) part=$disk$1 ;; esac
+        [ "$step" = muster_make ] || [ "$(muster_partition_names "$disk" | wc -l)" != 0 ] || part=$disk
+        device="${device:+$device }$part"
+    done
+}
+{%- endif %}
+{%- if has_kept %}
+
+{% include "common/storage-keep.sh" %}
+{%- endif %}
+{%- for group in storage_plan.groups %}{% if group.keep or builds_all %}
+
+{% include "common/storage-group.sh" %}
+{%- endif %}{% endfor %}
+
+# muster_check_storage: chooses and checks the disks, and writes to none. It reports why it fails.
+muster_check_storage() {
+    blank_groups=
+    for records in $muster_storage/erased $muster_storage/kept; do
+        mkdir -p $records
+        for name in fstab crypttab mdadm.conf arguments mounts recognised; do : >$records/$name; done
+    done
+    muster_choose_disks{% if has_kept %} && muster_check_kept{% endif %}
+}

@@ -1,0 +1,40 @@
+{#- The initramfs and GRUB of Debian and Ubuntu. -#}
+{%- set arguments %}{% include "common/kernel-args" %}{% endset -%}
+mdadm_conf=/etc/mdadm/mdadm.conf
+
+write_initramfs() {
+    if [ -e /target/usr/bin/dracut ]; then
+        in_target dracut --force --regenerate-all --hostonly --hostonly-cmdline
+        return
+    fi
+    mkdir -p /target/etc/initramfs-tools/conf.d
+    echo RESUME=none >/target/etc/initramfs-tools/conf.d/resume
+    for kernel in /target/boot/vmlinuz-*; do
+        in_target update-initramfs -c -k "${kernel#*/vmlinuz-}"
+    done
+}
+
+# stable_name DISK: prints a link to it that is the same at the next boot, if there is one.
+stable_name() { { udevadm info --query=symlink --root "$1" | tr ' ' '\n' | grep /by-id/ || echo "$1"; } | head -n 1; }
+
+write_boot_loader() {
+    mkdir -p /target/etc/default/grub.d /target/boot/grub
+    # Cloud images name their own root partition there. os-prober would mount the other disks. GRUB's graphical menu is
+    # not seen on a serial console, and can hang without a screen.
+    printf '%s\n' 'unset GRUB_FORCE_PARTUUID GRUB_DEVICE GRUB_DISABLE_LINUX_UUID' GRUB_DISABLE_OS_PROBER=true \
+        '[ -n "$GRUB_TERMINAL$GRUB_TERMINAL_OUTPUT" ] || GRUB_TERMINAL=console' >/target/etc/default/grub.d/98-muster-install.cfg
+    rm -f /target/boot/grub/device.map
+    if [ $firmware = uefi ]; then
+        vendor=debian
+        ! grep -Eq '^ID(_LIKE)?=.*ubuntu' /target/usr/lib/os-release || vendor=ubuntu
+        in_target grub-install --target="$(uname -m | sed s/aarch64/arm64/)-efi" --bootloader-id=$vendor --no-nvram
+        # An update of GRUB would fail to make an entry for an array, and would put one ahead of the network.
+        echo 'grub2 grub2/update_nvram boolean false' | in_target debconf-set-selections
+    else
+        for disk in $system_disks; do in_target grub-install --target=i386-pc "$disk"; done
+        names=$(for disk in $system_disks; do stable_name "$disk"; done | paste -s -d , | sed 's/,/, /g')
+        echo "grub-pc grub-pc/install_devices multiselect $names" | in_target debconf-set-selections
+    fi
+    {%- set keep %}{% include "common/keep-args.sh" %}{% endset %}
+    in_target sh -ec {{ keep | trim | shell }}
+}

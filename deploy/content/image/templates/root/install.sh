@@ -1,0 +1,125 @@
+{#- Installs a root archive. It runs in the rescue system, in place of that system's own script. -#}
+{%- if medium.facts.root -%}
+{%- set builds_all = true -%}
+{%- set system = [group for group in storage_plan.groups if group.is_system] | first -%}
+{% include "common/report.sh" %}
+{% include "common/redact.sh" %}
+{% include "common/confirm-install.sh" %}
+{% include "common/disks.sh" %}
+{% include "common/forget.sh" %}
+{% include "common/volume-group.sh" %}
+{% include "common/storage.sh" %}
+{% include "common/storage-mount-kept.sh" %}
+{% include "common/boot-entries.sh" %}
+{% include "common/boot-order.sh" %}
+{% include "image/root/archive.sh" %}
+{% include "image/root/system.sh" %}
+{% if medium.facts.family == "debian" %}{% include "image/root/debian.sh" %}{% else %}{% include "image/root/el.sh" %}{% endif %}
+{%- if params["install-passphrase"] %}
+{% include "common/secret.sh" %}
+{%- endif %}
+{%- if params["install-early"] %}
+{% include "common/early.sh" %}
+{%- endif %}
+# again REASON: ends this attempt without a report, because the next one may succeed. The cluster limits the attempts.
+again() {
+    echo "$1"
+    : >"$muster_failed"
+    exit 1
+}
+
+fail() {
+    echo "$1"
+    muster_report failed "$1"
+    exit 1
+}
+
+tell() {
+    echo "MUSTER-STEP $1"
+    muster_report "" "$1" || true
+}
+
+# download PATH FILE: fetches a file of this machine from any node.
+download() {
+    for pause in 0 2 8 20 30; do
+        sleep "$pause"
+        for url in{% for url in machine.urls %} {{ url | shell }}{% endfor %}; do
+            curl -fgsS -m 20 -o "$2" "$url/t/{{ machine.token }}/$1" && return
+        done
+    done
+    again "no node sent $1"
+}
+
+# All that can fail without a write to a disk.
+prepare() {
+    if [ -d /sys/firmware/efi ]; then firmware=uefi; else firmware=bios; fi
+    case " "{{ medium.facts.tools | shell }}" " in *" $firmware "*) ;; *)
+        fail "This machine has started by $firmware, but the root archive has no GRUB for that. Nothing was erased. Change the boot mode, or the archive." ;;
+    esac
+    mkdir seed
+    download meta-data seed/meta-data
+    download user-data seed/user-data
+    download {{ "" if params.network or params["network-hook"] else "var/lib/cloud/seed/nocloud/" }}network-config seed/network-config
+    {%- if params["install-passphrase"] %}
+    muster_secret passphrase >"$muster_key_file"
+    {%- endif %}
+    {%- if params["install-early"] %}
+    muster_early || again "the script of param install-early has not succeeded"
+    {%- endif %}
+    muster_check_storage
+    system_disks=$members{{ system.number }}
+    check_room
+    pieces 1 >/dev/null || again "no node sends the root archive"
+    muster_confirm_install || again "no node has confirmed the install"
+}
+
+build_storage() {
+    {%- if [group for group in storage_plan.groups if group.keep] %}
+    muster_make_kept
+    {%- endif %}
+    for disk in $erased; do forget "${disk#/dev/}"; done
+    records=$muster_storage/erased step=muster_make partition_name=muster
+    {%- for group in storage_plan.groups %}{% if not group.keep %}
+    muster_group{{ group.number }}
+    {%- endif %}{% endfor %}
+}
+
+run_steps() {
+    set -e
+    prepare
+    tell "installing on $erased"
+    build_storage
+    mount_target
+    tell "unpacking the root archive"
+    unpack_archive
+    enter_target
+    configure_storage
+    configure_cloud_init
+    tell "writing the initramfs and the boot loader"
+    write_initramfs
+    write_boot_loader
+    [ $firmware = bios ] || add_uefi_entries
+    leave_target
+    : >done
+}
+
+export PATH=/usr/sbin:/usr/bin:/sbin:/bin LC_ALL=C
+umask 022
+mkdir -p -m 700 /run/muster
+cd /run/muster || exit
+muster_failed=$PWD/failed muster_notes=$PWD/notes muster_key_file=$PWD/passphrase
+: >"$muster_notes"
+# Older kernels cannot mount XFS with these features.
+case {{ medium.facts.kernel | shell }} in 4.* | 5.[0-9].*) muster_xfs_options='-m bigtime=0,inobtcount=0' ;; esac
+
+(run_steps) </dev/null 2>&1 | tee install.log
+if [ -e done ]; then
+    muster_report done "$(echo installed {{ medium.facts.root_sha256 | shell }} $(cat "$muster_notes"))" && echo MUSTER-REPORTED
+else
+    echo MUSTER-FAILED
+    muster_report failed "the install has failed:
+$(grep -av '^$' install.log | tail -n 12 | muster_redact)"
+    sleep 10
+fi
+reboot
+{% endif -%}

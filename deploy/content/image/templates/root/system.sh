@@ -1,0 +1,69 @@
+{#- What is the same for all families of root archives. -#}
+case $(uname -m) in aarch64) efi_arch=aa64 ;; *) efi_arch=x64 ;; esac
+
+in_target() { chroot /target "$@"; }
+
+# Their options are left out, because `noexec` or `ro` would stop the install. FAT cannot take owners, so it comes later.
+mount_target() {
+    sort "$muster_storage/erased/mounts" | while read -r mount device type; do
+        case $type in swap | vfat) continue ;; esac
+        mkdir -p "/target$mount"
+        mount -t "$type" "$device" "/target$mount"
+    done
+}
+
+enter_target() {
+    [ ! -d /target/boot/efi ] || mv /target/boot/efi archived-efi
+    mkdir -p /target/boot/efi /target/dev /target/proc /target/sys /target/run
+    mount -t vfat "$(sed -n 's,^/boot/efi \(.*\) vfat$,\1,p' "$muster_storage/erased/mounts")" /target/boot/efi
+    for folder in dev proc sys run; do mount --rbind "/$folder" "/target/$folder"; done
+}
+
+leave_target() {
+    umount --recursive /target
+    sync
+}
+
+configure_storage() {
+    rm -f /target/etc/fstab /target/etc/crypttab
+    sort -k 2,2 "$muster_storage/erased/fstab" >/target/etc/fstab
+    muster_mount_kept /target
+    cat "$muster_storage"/*/crypttab >/target/etc/crypttab
+    [ ! -d "/target${mdadm_conf%/*}" ] || { echo 'MAILADDR root'; cat "$muster_storage"/*/mdadm.conf; } >"/target$mdadm_conf"
+    # LVM would see only the disks of the machine on which the archive was made.
+    rm -f /target/etc/lvm/devices/system.devices
+}
+
+# Removes what the archive has of the machine on which it was made, and of MAAS.
+configure_cloud_init() {
+    settings=/target/etc/cloud/cloud.cfg.d seed=/target/var/lib/cloud/seed/nocloud
+    rm -rf /target/curtin /target/var/lib/cloud/instance* /target/var/lib/cloud/seed /target/etc/ssh/ssh_host_* \
+        /target/etc/cloud/cloud-init.disabled $settings/99-installer.cfg $settings/subiquity-disable-cloudinit-networking.cfg \
+        /target/etc/netplan/00-installer-config*.yaml /target/etc/machine-id
+    : >/target/etc/machine-id
+    # The templates of packer-maas leave users with published passwords, who may use sudo.
+    sed -i -E 's/^([^:]*):([^!*])/\1:!\2/' /target/etc/shadow
+    mkdir -p $settings $seed
+    install -m 600 seed/* $seed/
+    # cloud-init looks for its data source before /var is mounted.
+    echo 'datasource: NoCloud' >/target/etc/cloud/ds-identify.cfg
+    printf '%s\n' 'datasource_list: [NoCloud, None]' 'datasource: {NoCloud: {fs_label: null}}' 'growpart: {mode: "off"}' \
+        'resize_rootfs: false' 'grub_dpkg: {enabled: false}' >$settings/99_zz_muster.cfg
+}
+
+# Prints the folder of the EFI system partition that has the loaders of the OS.
+vendor_folder() { dirname "$(ls /target/boot/efi/EFI/*/grub$efi_arch.efi | grep -v /BOOT/ | head -n 1)"; }
+
+# Firmware that has lost its entries starts the fallback loader. Shim's own fallback would add one ahead of the network.
+add_uefi_entries() {
+    vendor=$(vendor_folder) fallback=/target/boot/efi/EFI/BOOT loader=shim$efi_arch.efi
+    [ -e "$vendor/$loader" ] || loader=grub$efi_arch.efi
+    rm -rf $fallback
+    cp -r "$vendor" $fallback
+    rm -f $fallback/fb$efi_arch.efi
+    cp "$vendor/$loader" "$fallback/$(echo boot$efi_arch.efi | tr a-z A-Z)"
+    {%- set efi = [partition for partition in system.partitions if partition.role == "efi"] | first %}
+    muster_replace_boot_entries 'Installed by Muster' "\\EFI\\${vendor##*/}\\$loader" {{ efi.number }} $system_disks ||
+        echo "The UEFI boot entry could not be added; check it in the firmware." >>"$muster_notes"
+    muster_boot_order env
+}
