@@ -75,6 +75,7 @@ mod setup;
 mod sign_on;
 mod site_names;
 mod size;
+mod storage;
 mod stored;
 mod syslog;
 mod time;

@@ -10,7 +10,7 @@ use muster_types::storage::{DiskAction, MachineStorage, StorageDevice};
 const NO_LAYOUT: &str = "Param `install-storage` has no layout, so the installer divides the disks as `install-layout` or its hook says.";
 const NOT_DISCOVERED: &str =
     "The disks of this machine are not discovered, so the installer chooses and checks them.";
-const ONLY_INSTALLER_KNOWS: &str = "Only the installer can tell which disks some selectors mean.";
+const ONLY_INSTALLER_KNOWS: &str = "Only the installer can tell which disks it takes.";
 
 /// What the next install does with the disks of a machine.
 pub fn storage(state: &State, machine: &Machine, has_passphrase: bool) -> MachineStorage {
@@ -31,11 +31,11 @@ pub fn storage(state: &State, machine: &Machine, has_passphrase: bool) -> Machin
         None => {
             shown.notes.push(NO_LAYOUT.to_owned());
             if let Some(hardware) = hardware {
-                add_choice(
-                    &mut shown,
-                    hardware,
-                    hardware.choose_disks(param(INSTALL_DISK), state.schema()),
-                );
+                let choice = match param(INSTALL_DISK) {
+                    None if param("install-layout-hook").is_some() => DiskChoice::Unknown,
+                    disk => hardware.choose_disks(disk, state.schema()),
+                };
+                add_choice(&mut shown, hardware, choice);
             }
         }
     }
