@@ -7,7 +7,7 @@ muster_open_table() {
     done
 }
 muster_open_raid() {
-    mdadm --assemble "/dev/md/$1" --quiet --readonly --no-degraded $device && udevadm settle || return
+    mdadm --assemble "/dev/md/$1" --quiet --readonly $device && udevadm settle || return
     device=/dev/md/$1
     mdadm --detail --export "$device" | grep -qx "MD_LEVEL=$2" && muster_record_raid "$1"
 }

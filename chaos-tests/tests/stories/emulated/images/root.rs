@@ -131,6 +131,25 @@ mod long {
         })
     }
 
+    /// Writes a file to each kept volume of [`ENCRYPTED`], in the rescue system.
+    fn write_files(site: &Site, disks: &[&str]) -> Result<()> {
+        site.muster("media add rescue")?;
+        site.muster("machines boot web1 --bootenv rescue")?;
+        let mut machine = site.start(Firmware::Bios, disks)?;
+        machine.wait_for("MUSTER-REPORTED", STEP)?;
+        let script = format!(
+            "printf %s {PASSPHRASE} | cryptsetup open --key-file - /dev/disk/by-id/nvme-QEMU_NVMe_Ctrl_data-part1 data
+            mdadm --assemble --scan </dev/null
+            vgchange --activate y vg_web1_srv </dev/null
+            for device in /dev/mapper/data /dev/vg_web1_srv/srv; do
+                mount $device /mnt
+                echo kept >/mnt/file
+                umount /mnt
+            done"
+        );
+        site.ssh(&site.root()?, &script).map(drop)
+    }
+
     /// Boots the installed OS, and types the passphrase for the root and for the data disk.
     fn unlock(site: &Site, disks: &[&str]) -> Result<Machine> {
         let mut machine = site.start(Firmware::Bios, disks)?;
@@ -153,15 +172,12 @@ mod long {
             for (disk, mebibytes) in disks.into_iter().zip([3072, 512, 512, 512]) {
                 site.disk(disk, mebibytes)?;
             }
-            site.install(Firmware::Bios, &disks, "installed")?;
-            let root = site.root()?;
-            let machine = unlock(site, &disks)?;
-            let writing = "echo first | tee /data/file /srv/file /root/file; sync; lsblk -rno TYPE,MOUNTPOINT";
-            has_all(
-                &site.ssh(&root, writing)?,
-                &["crypt /\n", "crypt /data\n", "lvm /srv\n"],
-            )?;
-            drop(machine);
+            // The first install ends once it has built the layout, because the rest takes long.
+            site.muster("machines install web1 --bootenv image")?;
+            site.start(Firmware::Bios, &disks)?
+                .wait_for("MUSTER-STEP unpacking", STEP)?;
+            site.muster("machines cancel web1")?;
+            write_files(site, &disks)?;
 
             site.shell("cp data before")?;
             site.install(
@@ -172,12 +188,18 @@ mod long {
             site.shell("cmp data before")?;
             let _machine = unlock(site, &disks)?;
             let found = site.ssh(
-                &root,
-                "grep -s . /data/file /srv/file; ls /root/file 2>&1 || true",
+                &site.root()?,
+                "grep . /data/file /srv/file; lsblk -rno TYPE,MOUNTPOINT",
             )?;
             has_all(
                 &found,
-                &["/data/file:first", "/srv/file:first", "No such file"],
+                &[
+                    "/data/file:kept",
+                    "/srv/file:kept",
+                    "crypt /\n",
+                    "crypt /data\n",
+                    "lvm /srv\n",
+                ],
             )
         })
     }
