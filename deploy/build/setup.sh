@@ -62,6 +62,7 @@ gate=(
     gpgv            # check those signatures
     sqv
     zstd            # packs root archives
+    libcap2-bin     # gives a file in one a capability
     debootstrap     # clean Debians to install the package in, or to install on machines
     openssh-client  # reaches them
     systemd-container # starts them

@@ -157,14 +157,14 @@ script: |
       else
           purge_ata
       fi
-  }
-  erase_disk() {
-      size=$(bytes "/sys/block/$disk/size")
-      "${method}_disk"
       # A disk that has erased itself may read as noise. Installs that keep a disk format it only if its ends are zeros.
       for at in 0 $((size - 4 * MiB)); do
           [ "$size" -lt $((4 * MiB)) ] || write_at "$at" $((4 * MiB)) </dev/zero || fail "it cannot be written at byte $at"
       done
+  }
+  erase_disk() {
+      size=$(bytes "/sys/block/$disk/size")
+      "${method}_disk"
       has_no_signature "$disk" || fail "it still has a signature"
       blockdev --rereadpt "/dev/$disk" || true
       echo "$how" >"$work/$disk.done"

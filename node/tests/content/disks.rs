@@ -32,7 +32,10 @@ const SEVERAL: &str = r"
 fn choose(site: &Site, disks: &str, wanted: &str) -> Result<String, String> {
     let wanted: Option<Value> = serde_yaml_ng::from_str(wanted).unwrap();
     let dir = TempDir::new().unwrap();
-    let chosen = run_script(site, &dir, disks, wanted.as_ref());
+    let params = wanted
+        .as_ref()
+        .map_or(json!({}), |disk| json!({"install-disk": disk}));
+    let chosen = run_script(site, &dir, disks, &params);
     let mut names: Option<Vec<&str>> = chosen.as_ref().ok().map(|names| names.split(' ').collect());
     names.iter_mut().for_each(|names| names.sort_unstable());
     // The agent has no udev, and so lacks this serial and knows no multipath daemon.
@@ -60,15 +63,8 @@ fn reported_hardware(dir: &TempDir) -> Hardware {
     serde_json::from_slice(&output.unwrap().stdout).unwrap()
 }
 
-fn run_script(
-    site: &Site,
-    dir: &TempDir,
-    disks: &str,
-    wanted: Option<&Value>,
-) -> Result<String, String> {
-    site.replace(machine(
-        &wanted.map_or(json!({}), |it| json!({"install-disk": it})),
-    ));
+fn run_script(site: &Site, dir: &TempDir, disks: &str, params: &Value) -> Result<String, String> {
+    site.replace(machine(params));
     let functions = ["common/report.sh", "common/disks.sh"].map(|name| site.render(name).unwrap());
     fs::write(
         dir.path().join("script"),
@@ -170,6 +166,29 @@ const INTEL_RAID: &str = "disk sdb 480 serial=A; disk sdc 480 serial=B; intel_ra
 const DDF_AND_DATA: &str = r"disk sdb 480; udev sdb ID_FS_TYPE=ddf_raid_member; disk sdc 960
     printf '\xde\x11\xde\x11%508s' >$root/dev/sdb";
 const SOFTWARE_RAID: &str = "disk sdb 480; udev sdb ID_FS_TYPE=linux_raid_member";
+
+/// A storage layout has formatted `sdc` as a disk to keep.
+const KEPT_DATA: &str = "disk sdb 480; disk sdc 960; mkdir $root/sys/block/sdc/sdc1
+    echo PARTNAME=muster-keep | tee $root/sys/block/sdc/sdc1/{partition,uevent} >/dev/null";
+
+#[test]
+#[ignore = "needs the lab"]
+fn an_install_without_a_layout_erases_no_kept_disk() {
+    let site = Site::start();
+    let run = |params: Value| run_script(&site, &TempDir::new().unwrap(), KEPT_DATA, &params);
+    assert_eq!(run(json!({"install-disk": "/dev/sdb"})).unwrap(), "sdb");
+    for wanted in [json!({"size": "largest"}), json!(["/dev/sdb", "/dev/sdc"])] {
+        let report = run(json!({"install-disk": wanted})).unwrap_err();
+        assert!(report.contains("/dev/sdc, which has a kept"), "{report}");
+    }
+    // A disk that was adopted has no such name, so only its layout protects it.
+    let layout = json!([
+        {"disks": {"size": "largest"}, "volumes": [{"mount": "/"}]},
+        {"disks": {"size": "smallest"}, "keep": true, "volumes": [{"mount": "/data"}]},
+    ]);
+    let report = run(json!({"install-disk": "/dev/sdb", "install-storage": layout})).unwrap_err();
+    assert!(report.contains("cannot follow param"), "{report}");
+}
 
 /// No multipath daemon runs, as in Debian's installer.
 const FREE_PATHS: &str = "for name in sdb sdc; do disk $name 480 serial=LUN wwid=naa.60a1; done";

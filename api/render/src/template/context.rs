@@ -225,7 +225,7 @@ impl RenderContext<'_> {
         let nodes = self.nodes.iter().map(|it| it.to_value(state)).collect();
         variables.insert("nodes".to_owned(), Value::Array(nodes));
         let (mut params, secrets) = split(values);
-        if let Some(plan) = state.storage_plan(|name| params.get(name), medium) {
+        if let Some(plan) = state.storage_plan(self.machine, |name| params.get(name), medium) {
             let plan =
                 plan.map_or_else(|problems| json!({"problems": problems}), |plan| json!(plan));
             variables.insert(STORAGE_PLAN.to_owned(), plan);

@@ -4,7 +4,7 @@ use muster_storage::State;
 use muster_storage::model::layout::{
     GroupDisks, GroupPlan, PartitionPlan, PlannedSize, StoragePlan,
 };
-use muster_storage::model::{Disk, DiskChoice, Hardware, INSTALL_DISK, Machine};
+use muster_storage::model::{Disk, DiskChoice, Hardware, Machine};
 use muster_types::storage::{DiskAction, MachineStorage, StorageDevice};
 
 const NO_LAYOUT: &str = "Param `install-storage` has no layout, so the installer divides the disks as `install-layout` or its hook says.";
@@ -25,16 +25,17 @@ pub fn storage(state: &State, machine: &Machine, has_passphrase: bool) -> Machin
         machine: machine.name.clone(),
         ..MachineStorage::default()
     };
-    match state.storage_plan(param, state.medium_of(bootenv, Some(machine))) {
+    match state.storage_plan(
+        Some(machine),
+        param,
+        state.medium_of(bootenv, Some(machine)),
+    ) {
         Some(Ok(plan)) => add_plan(&mut shown, &plan, hardware, has_passphrase),
         Some(Err(problems)) => shown.problems = problems,
         None => {
             shown.notes.push(NO_LAYOUT.to_owned());
             if let Some(hardware) = hardware {
-                let choice = match param(INSTALL_DISK) {
-                    None if param("install-layout-hook").is_some() => DiskChoice::Unknown,
-                    disk => hardware.choose_disks(disk, state.schema()),
-                };
+                let choice = state.disks_without_layout(machine, hardware);
                 add_choice(&mut shown, hardware, choice);
             }
         }
@@ -130,12 +131,7 @@ fn device(depth: u32, name: &str, device_type: &str, size_mib: Option<i64>) -> S
 }
 
 fn known_disk(disk: &Disk, action: DiskAction) -> StorageDevice {
-    let facts = [("", &disk.model), ("serial ", &disk.serial)]
-        .into_iter()
-        .filter(|(_, text)| !text.is_empty());
-    let mut facts: Vec<String> = facts
-        .map(|(label, text)| format!("{label}{text}"))
-        .collect();
+    let mut facts = disk.labels();
     if action == DiskAction::Keep && disk.blank {
         facts.push("blank when discovered".to_owned());
     }

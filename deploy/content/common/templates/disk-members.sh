@@ -39,6 +39,21 @@ muster_why_unusable() (
         echo "/dev/$1 and /dev/$2 are paths to the same multipath disk"
     fi
 )
+# muster_partition_names DISK: prints a line for each partition, with its name in the GPT.
+muster_partition_names() (
+    for part in "/sys/block/${1#/dev/}/${1#/dev/}"*; do
+        [ ! -e "$part/partition" ] || echo "$(sed -n 's/^PARTNAME=//p' "$part/uevent")"
+    done
+)
+# muster_why_kept DISK…: prints which of these disks a storage layout has kept, or nothing. A mistake in a selector or a
+# profile must not erase it.
+muster_why_kept() (
+    for disk; do
+        muster_partition_names "$disk" | muster_has_line muster-keep || continue
+        echo "The install would erase /dev/${disk#/dev/}, which has a kept volume. Choose another disk, or erase this one with the task erase"
+        exit
+    done
+)
 # Lists all disks, and marks the members and paths.
 muster_list_marked_disks() (
     paths=$(muster_multipath_paths)

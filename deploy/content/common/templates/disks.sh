@@ -53,6 +53,13 @@ $list"
 {% set count = 2 if wanted | length == 2 and wanted[0] == wanted[1] and (wanted[0].size or wanted[0].model) else 1 -%}
 # muster_disks: prints the devices to install on, one on each line. If there is any doubt, it prints none and fails.
 muster_disks() (
+{%- if params["install-storage"] %}
+    # Installers that follow a layout do not come here. The others could erase a disk that it keeps.
+    text='This installer cannot follow param `install-storage`. Nothing was erased. Set it to [], or install another OS.'
+    echo "$text" >&2
+    muster_report failed "$text" >&2
+    exit 1
+{%- endif %}
     udevadm settle >/dev/null 2>&1 || true
     chosen=
 {%- for it in (wanted[:1] if count == 2 else wanted) %}
@@ -73,6 +80,7 @@ muster_disks() (
     # Members and paths have counted as disks so far. Otherwise a data disk beside an array would be the only disk.
     set -- $chosen
     reason=$(muster_why_unusable "$@")
+    [ -n "$reason" ] || reason=$(muster_why_kept "$@")
     if [ -n "$reason" ]; then
         muster_no_disk "$reason"
         exit 1

@@ -32,22 +32,6 @@ muster_measure_members() {
     done
 }
 
-# muster_partition_names DISK: prints a line for each partition, with its name in the GPT.
-muster_partition_names() (
-    for part in "/sys/block/${1#/dev/}/${1#/dev/}"*; do
-        [ ! -e "$part/partition" ] || echo "$(sed -n 's/^PARTNAME=//p' "$part/uevent")"
-    done
-)
-
-# A mistake in a selector or a profile must not erase what an earlier layout has kept.
-muster_spare_kept_disks() {
-    for disk in $erased; do
-        muster_partition_names "$disk" | muster_has_line muster-keep || continue
-        muster_storage_fault "The storage layout would erase $disk, which has a kept volume. Correct the layout, or erase that disk with the task erase"
-        return
-    done
-}
-
 # muster_choose_disks: sets diskN for each disk of the plan, membersN and spaceN for each group, and $erased.
 muster_choose_disks() {
     udevadm settle >/dev/null 2>&1 || true
@@ -67,5 +51,6 @@ muster_choose_disks() {
     erased="${erased:+$erased }$members"
     {%- endif %}
 {%- endfor %}
-    muster_spare_kept_disks
+    reason=$(muster_why_kept $erased)
+    [ -z "$reason" ] || muster_storage_fault "$reason"
 }

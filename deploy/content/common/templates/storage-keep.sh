@@ -34,7 +34,7 @@ muster_are_blank() (
 # muster_check_kept: recognises each kept group, or adds it to $blank_groups.
 muster_check_kept() {
     records=$muster_storage/kept step=muster_open
-    for kept in{% for group in storage_plan.groups %}{% if group.keep %} {{ group.number }}{% endif %}{% endfor %}; do
+    for kept in {{ storage_plan.kept_groups | join(sep=" ") }}; do
         eval "members=\$members$kept"
         if muster_are_blank $members; then
             blank_groups="$blank_groups $kept"

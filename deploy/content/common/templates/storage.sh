@@ -1,9 +1,8 @@
 {#- The storage plan for the shell. It needs common/disks.sh and common/volume-group.sh. Kept groups are always built
     here; an installer that sets `builds_all` gets the others too. -#}
-{%- set has_kept = [group.number for group in storage_plan.groups if group.keep] -%}
 muster_storage=/run/muster-storage
 {% include "common/storage-disks.sh" %}
-{%- if has_kept or builds_all %}
+{%- if storage_plan.kept_groups or builds_all %}
 {% include "common/storage-make.sh" %}
 # muster_use_partition NUMBER: sets $device to this partition of each of $members, or to a kept disk that has none.
 muster_use_partition() {
@@ -15,7 +14,7 @@ muster_use_partition() {
     done
 }
 {%- endif %}
-{%- if has_kept %}
+{%- if storage_plan.kept_groups %}
 
 {% include "common/storage-keep.sh" %}
 {%- endif %}
@@ -31,5 +30,5 @@ muster_check_storage() {
         mkdir -p $records
         for name in fstab crypttab mdadm.conf arguments mounts recognised; do : >$records/$name; done
     done
-    muster_choose_disks{% if has_kept %} && muster_check_kept{% endif %}
+    muster_choose_disks{% if storage_plan.kept_groups %} && muster_check_kept{% endif %}
 }

@@ -15,7 +15,7 @@ encrypt={% if params["install-passphrase"] %}$(muster_secret encryption){% endif
 {% include "el/forget.sh" -%}
 {% include "common/confirm-install.sh" -%}
 muster_confirm_install || exit 1
-{% if params["install-storage"] and [group for group in storage_plan.groups if group.keep] %}muster_make_kept >&2
+{% if params["install-storage"] and storage_plan.kept_groups %}muster_make_kept >&2
 {% endif -%}
 for disk; do forget "$disk" >&2; done
 group=$(muster_volume_group $disks)

@@ -94,6 +94,29 @@ check_root_archive() {
     grep -q '/ has 888 MiB, but needs 1022 MiB' "$root/reports"
 }
 
+# unpack DIGEST: the installer unpacks root.archive into the folder unpacked-root, with the host's GNU tar.
+unpack() (
+    rm -rf unpacked-root unpacking
+    mkdir unpacked-root unpacking
+    sed -n '/^unpack_archive()/,/^}/p' "$rendering/install-root.sh" |
+        sed "s|/target|../unpacked-root|; s|= '0' ]|= $1 ]|" >unpacking/steps
+    cd unpacking
+    bash -ec 'pieces() { cat ../root.archive; }; fail() { echo "$1"; exit 1; }; . ./steps; unpack_archive'
+)
+
+check_unpacking() {
+    install -D -m 4750 -o 1234 -g 4321 /dev/null packed-root/usr/bin/ping
+    setcap cap_net_raw=ep packed-root/usr/bin/ping
+    "$python/python" -c 'import os; os.setxattr("packed-root/usr", "user.note", b"kept")'
+    tar --create --zstd --xattrs --xattrs-include='*' --file root.archive -C packed-root .
+    unpack "$(sha256sum <root.archive | cut -d ' ' -f 1)"
+    [ "$(stat -c '%a %u:%g' unpacked-root/usr/bin/ping)" = '4750 1234:4321' ]
+    [[ $(getcap unpacked-root/usr/bin/ping) = *cap_net_raw=ep ]]
+    "$python/python" -c 'import os; assert os.getxattr("unpacked-root/usr", "user.note") == b"kept"'
+    if unpack 1 >said; then false; fi
+    grep -q 'The root archive is damaged' said
+}
+
 check_lvm_growth "$1"
 echo 'again() { exit 1; }; . /files/choose-disk.sh' >choose-disk
 machine_for "$1" bios
@@ -101,7 +124,7 @@ check_stops cancelled choose-disk
 
 for rendering; do
     [[ $rendering != *-own-sources ]] || check_own_sources "$rendering"
-    [[ $rendering != *-root-archive ]] || check_root_archive
+    [[ $rendering != *-root-archive ]] || { check_root_archive; check_unpacking; }
     if [[ $rendering = *-trunk ]]; then
         check_rhel_network "$rendering" sysconfig
         check_rhel_network "$rendering" network-manager

@@ -51,7 +51,7 @@ print_answers() {
     read_lease
     write_lease
 {%- endif %}
-{%- if params["install-layout-hook"] and not params["install-disk"] %}
+{%- if params["install-layout-hook"] and not params["install-disk"] and not params["install-storage"] %}
     cat /muster-answer.toml
 {%- else %}
     disks=$(muster_disks) || exit 1

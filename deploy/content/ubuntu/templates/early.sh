@@ -64,7 +64,7 @@ fill_in UEFI=$uefi BIOS=$bios KEYFILE=/run/muster/passphrase
 fill_in "GROUP=$(muster_volume_group "$@")" "DISK1=$1" "DISK2=${2:-none}"
 {%- endif %}
 muster_confirm_install
-{%- if params["install-storage"] and [group for group in storage_plan.groups if group.keep] %}
+{%- if params["install-storage"] and storage_plan.kept_groups %}
 muster_make_kept || { muster_report failed "A blank disk that the storage layout keeps could not be formatted."; exit 1; }
 {%- endif %}
 muster_report "" "installing on $*" || true

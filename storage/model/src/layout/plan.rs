@@ -30,6 +30,8 @@ const LVM_OVERHEAD_MIB: i64 = 40;
 pub struct StoragePlan {
     /// In the order of the layout.
     pub groups: Vec<GroupPlan>,
+    /// The numbers of the groups that are kept.
+    pub kept_groups: Vec<usize>,
     /// What is likely to be a mistake in the layout.
     pub warnings: Vec<String>,
 }
@@ -135,7 +137,9 @@ impl StorageLayout {
                 Err(problem) => problems.push(format!("group {number}: {problem}")),
             }
         }
+        let kept = groups.iter().filter(|group| group.keep);
         let plan = StoragePlan {
+            kept_groups: kept.map(|group| group.number).collect(),
             groups,
             warnings: super::validation::warnings(&self.0),
         };

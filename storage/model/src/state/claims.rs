@@ -11,6 +11,7 @@ mod expiry;
 mod former_holders;
 mod handover;
 mod holding;
+mod kept_disks;
 mod rebuild;
 mod release;
 mod table;

@@ -40,6 +40,7 @@ mod table;
 mod variables;
 
 pub use agent::AgentAction;
+pub(super) use plan::{ERASE_DISKS, serials_to_erase};
 pub use plan::{Plan, Unavailable};
 pub(super) use table::JobTables;
 

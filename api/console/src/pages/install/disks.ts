@@ -7,6 +7,7 @@ import { groupBy, named } from '../../site/words';
 const PARAM = 'install-disk';
 const LAYOUT = 'install-storage';
 const HIDDEN = 'the disks that a profile names, which you may not read';
+const UNLESS_LAYOUT = ', unless a profile that you may not read has a storage layout';
 
 export function inWords(disk: unknown): string {
   if (Array.isArray(disk)) return disk.map(inWords).join(' and ');
@@ -62,9 +63,10 @@ export async function erasedDisks(names: string[]): Promise<[string, string[]][]
     const layout = ownLayout ?? inherited.get(key)?.get(LAYOUT);
     // A node leaves out the values that the user may not read.
     const seesAll =
-      session.may('read', 'params', { name: PARAM }) &&
+      [PARAM, LAYOUT].every((param) => session.may('read', 'params', { name: param })) &&
       [...profiles, 'global'].every((it) => session.may('read', 'profiles', { name: it }));
-    disks.push({ name, words: ownDisk != null || seesAll ? erasedBy(layout, disk) : HIDDEN });
+    const caveat = seesAll || ownLayout != null ? '' : UNLESS_LAYOUT;
+    disks.push({ name, words: ownDisk != null || seesAll ? erasedBy(layout, disk) + caveat : HIDDEN });
   }
   return groupBy(disks, (it) => it.words).map(([words, same]) => [words, same.map((it) => it.name)]);
 }

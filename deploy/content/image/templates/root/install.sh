@@ -74,7 +74,7 @@ prepare() {
 }
 
 build_storage() {
-    {%- if [group for group in storage_plan.groups if group.keep] %}
+    {%- if storage_plan.kept_groups %}
     muster_make_kept
     {%- endif %}
     for disk in $erased; do forget "${disk#/dev/}"; done

@@ -184,6 +184,15 @@ impl Disk {
         i64::try_from(self.size_mb.saturating_mul(1_000_000) >> 20).unwrap_or(i64::MAX)
     }
 
+    /// Its model and serial, as far as they are known.
+    pub fn labels(&self) -> Vec<String> {
+        [("", &self.model), ("serial ", &self.serial)]
+            .into_iter()
+            .filter(|(_, text)| !text.is_empty())
+            .map(|(label, text)| format!("{label}{text}"))
+            .collect()
+    }
+
     /// Whether both are paths to one disk.
     pub(crate) fn is_same_device(&self, other: &Self) -> bool {
         !self.wwn.is_empty() && (&self.wwn, &self.serial) == (&other.wwn, &other.serial)
@@ -208,11 +217,8 @@ impl std::fmt::Display for Disk {
             self.size_mb / 1000,
             self.size_mb % 1000 / 100
         )?;
-        for (label, text) in [("", &self.model), ("serial ", &self.serial)] {
-            if !text.is_empty() {
-                write!(f, ", {label}{text}")?;
-            }
-        }
-        Ok(())
+        self.labels()
+            .iter()
+            .try_for_each(|label| write!(f, ", {label}"))
     }
 }

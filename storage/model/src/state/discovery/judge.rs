@@ -289,16 +289,13 @@ impl State {
     ) -> DiskChoice<'a> {
         let plain = |name: &str| self.plain_param(Some(machine), name);
         let is_of_content = self.content_with(ObjectKind::Bootenv, bootenv).is_some();
-        match self.storage_plan(plain, None) {
-            Some(Ok(plan)) if is_of_content => return plan.erased_disks(&sighting.hardware),
-            Some(Err(problems)) if is_of_content => return DiskChoice::Stops(problems.join("; ")),
-            Some(_) => return DiskChoice::Unknown,
-            None => {}
-        }
-        let has_own_layout = plain("install-layout-hook").is_some();
-        match plain(INSTALL_DISK) {
-            None if has_own_layout || !is_of_content => DiskChoice::Unknown,
-            param => sighting.hardware.choose_disks(param, self.schema()),
+        match self.storage_plan(Some(machine), plain, None) {
+            Some(Ok(plan)) if is_of_content => plan.erased_disks(&sighting.hardware),
+            Some(Err(problems)) if is_of_content => DiskChoice::Stops(problems.join("; ")),
+            None if is_of_content || plain(INSTALL_DISK).is_some() => {
+                self.disks_without_layout(machine, &sighting.hardware)
+            }
+            _ => DiskChoice::Unknown,
         }
     }
 

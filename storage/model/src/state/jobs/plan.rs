@@ -7,6 +7,7 @@ mod preflight;
 mod profile_locks;
 mod steps;
 
+pub(in crate::state) use machines::serials_to_erase;
 pub use preflight::Unavailable;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -23,7 +24,7 @@ use crate::{Feature, Hardware, Job, Machine, Run, Timestamp, cost};
 pub(super) const BOOT_SECS: u32 = 1800;
 
 /// The param with the serials of the disks that tasks may erase.
-const ERASE_DISKS: &str = "erase-disks";
+pub(in crate::state) const ERASE_DISKS: &str = "erase-disks";
 
 /// A job that is not stored yet.
 #[derive(Clone, Debug, PartialEq)]

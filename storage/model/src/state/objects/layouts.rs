@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use crate::layout::{INSTALL_STORAGE, LAYOUT_FORMAT, StorageLayout, StoragePlan};
-use crate::{Content, Feature, INSTALL_DISK, Medium, State};
+use crate::{Content, DiskChoice, Feature, Hardware, INSTALL_DISK, Machine, Medium, State};
 
 /// The content pack that declares the params of installs.
 const COMMON: &str = "common";
@@ -38,6 +38,7 @@ impl State {
     /// none, unless the medium has a root archive.
     pub fn storage_plan<'a>(
         &self,
+        machine: Option<&Machine>,
         param: impl Fn(&str) -> Option<&'a Value>,
         medium: Option<&Medium>,
     ) -> Option<Result<StoragePlan, Vec<String>>> {
@@ -47,6 +48,23 @@ impl State {
             let preset = param(self.install_param("install-layout")).and_then(Value::as_str);
             Some(Ok(StorageLayout::of_preset(preset)))
         })?;
-        Some(layout.and_then(|layout| layout.plan(param(INSTALL_DISK))))
+        let plan = layout.and_then(|layout| layout.plan(param(INSTALL_DISK)));
+        Some(plan.and_then(|plan| {
+            let problem = machine.and_then(|machine| self.kept_beyond_release(machine, &plan));
+            problem.map_or(Ok(plan), |problem| Err(vec![problem]))
+        }))
+    }
+
+    /// The disks that an installer erases on a machine without a layout.
+    pub fn disks_without_layout<'a>(
+        &self,
+        machine: &Machine,
+        hardware: &'a Hardware,
+    ) -> DiskChoice<'a> {
+        let param = |name: &str| self.plain_param(Some(machine), name);
+        match param(INSTALL_DISK) {
+            None if param("install-layout-hook").is_some() => DiskChoice::Unknown,
+            disk => hardware.choose_disks(disk, self.schema()),
+        }
     }
 }

@@ -4,7 +4,7 @@ use muster_model::command::{ClaimCommand, ClaimOrder, DiscoveryCommand, JobComma
 use muster_model::{
     Command, Effect, Machine, ObjectKind, Octets, PowerAction, Sealed, Status, Work,
 };
-use serde_json::json;
+use serde_json::{Value, json};
 use uuid::Uuid;
 
 use super::{FIRST, site};
@@ -333,6 +333,68 @@ fn no_report_hides_a_disk_from_a_release() {
     world.run(report(other_disk()));
     world.run(release_by_name(machine));
     assert_eq!(world.run_of("m1").disks, ["OTHER1"]);
+}
+
+#[test]
+fn a_machine_in_a_pool_keeps_only_disks_that_its_release_erases() {
+    let mut world = lab(1);
+    world.put("machine", json!({"name": "m1", "macs": [mac(1)]}));
+    world.workflow("release", json!([{"boot": "ram"}, {"task": "erase"}]));
+    world.put("pool", json!({"name": "lab"}));
+    let schema = json!({"format": "storage-layout"});
+    world.put(
+        "param",
+        json!({"name": "install-storage", "schema": schema}),
+    );
+    let sighting = server_with(1, |hardware| {
+        hardware.disks.push(disk("sdb", 960, "DATA"));
+        hardware.disks.push(disk("sdc", 960, "LUN"));
+        hardware.disks[2].remote = true;
+    });
+    let machine = world.uuid("m1");
+    world.run(DiscoveryCommand::Inventory { machine, sighting });
+    let keeping = |serial: &str| {
+        json!([
+            {"disks": {"serial": "DISK1"}, "volumes": [{"mount": "/"}]},
+            {"disks": {"serial": serial}, "keep": true, "volumes": [{"mount": "/data"}]},
+        ])
+    };
+    let problems = |world: &World, layout: Value| {
+        let param = |name: &str| (name == "install-storage").then_some(&layout);
+        let machine = world.state.machine("m1");
+        world
+            .state
+            .storage_plan(machine, param, None)
+            .unwrap()
+            .err()
+    };
+
+    world.run(claim_with("a", 1, |order| {
+        order
+            .params
+            .insert("install-storage".into(), keeping("DATA"));
+        order.params.insert("erase-disks".into(), json!(["LUN"]));
+    }));
+    assert_eq!(problems(&world, keeping("DATA")), None);
+    assert!(problems(&world, keeping("LUN")).unwrap()[0].contains("serial `LUN`"));
+    let mut by_link = keeping("LUN");
+    by_link[1]["disks"] = "/dev/disk/by-id/wwn-0x60a1".into();
+    assert!(problems(&world, by_link).unwrap()[0].contains("they are not known"));
+    world.run(release("a"));
+    assert_eq!(world.run_of("m1").disks, ["DISK1", "DATA"]);
+
+    // The machine may have been installed with this layout before it was offered.
+    world.steer(Steering::Cancel, &[]);
+    for (erased, phase) in [
+        (json!(["DISK1", "DATA"]), "release_failed"),
+        (json!(["DISK1", "LUN"]), "releasing"),
+    ] {
+        let params = json!({"erase-disks": erased, "install-storage": keeping("LUN")});
+        world.put("profile", json!({"name": "global", "params": params}));
+        world.run(release_by_name(machine));
+        assert_eq!(world.pool_phases(), phase);
+    }
+    assert!(problems(&world, keeping("DATA")).unwrap()[0].contains("serial `DATA`"));
 }
 
 #[test]

@@ -12,7 +12,7 @@ use crate::rules::check_name;
 use crate::state::budgets::row_cost;
 use crate::state::jobs::variables::Variables;
 use crate::state::{PAUSED, State};
-use crate::{Block, Feature, Job, Machine, On, Run, RunPhase, Task, Work};
+use crate::{Block, Feature, Hardware, Job, Machine, On, Run, RunPhase, Task, Work};
 
 /// The most machines that one `delegate_to` may fit. Each step looks at all of them.
 const DELEGATES_MAX: usize = 256;
@@ -367,28 +367,33 @@ fn new_run(job: &Job, machine: &Machine) -> Run {
 }
 
 impl State {
-    /// The serials of the disks that a task may erase: those that the param names, or else all that are built in.
     fn disks_to_erase(&self, job: &Job, (machine, hardware): Member<'_>) -> Vec<String> {
-        match job
-            .params
-            .get(ERASE_DISKS)
-            .or_else(|| self.plain_param_in_job(job, Some(machine), ERASE_DISKS))
-        {
-            Some(Value::Array(serials)) => serials
-                .iter()
-                .filter_map(Value::as_str)
-                .map(str::to_owned)
-                .collect(),
-            Some(_) => Vec::new(),
-            None => {
-                let own = hardware
-                    .into_iter()
-                    .flat_map(|it| &it.disks)
-                    .filter(|it| !it.removable && !it.remote);
-                // Without one of its disks, a machine would seem erased and not be.
-                let serials = own.map(|it| Some(it.serial.clone()).filter(|it| !it.is_empty()));
-                serials.collect::<Option<_>>().unwrap_or_default()
-            }
+        let ordered = job.params.get(ERASE_DISKS);
+        let listed = ordered.or_else(|| self.plain_param_in_job(job, Some(machine), ERASE_DISKS));
+        serials_to_erase(listed, hardware)
+    }
+}
+
+/// The serials of the disks that a task may erase: those that the param lists, or else all that are built in.
+pub(in crate::state) fn serials_to_erase(
+    listed: Option<&Value>,
+    hardware: Option<&Hardware>,
+) -> Vec<String> {
+    match listed {
+        Some(Value::Array(serials)) => serials
+            .iter()
+            .filter_map(Value::as_str)
+            .map(str::to_owned)
+            .collect(),
+        Some(_) => Vec::new(),
+        None => {
+            let own = hardware
+                .into_iter()
+                .flat_map(|it| &it.disks)
+                .filter(|it| !it.removable && !it.remote);
+            // Without one of its disks, a machine would seem erased and not be.
+            let serials = own.map(|it| Some(it.serial.clone()).filter(|it| !it.is_empty()));
+            serials.collect::<Option<_>>().unwrap_or_default()
         }
     }
 }

@@ -205,6 +205,11 @@ fn of_tasks(state: &State, job: &Job, run: &Run, machine: &Machine, found: &mut 
         if task.script.contains("job.disks") && task.destroys && run.disks.is_empty() {
             found.add_to(number, format!("the serials of its disks are not known; boot it into `discovery` once, or set param `{ERASE_DISKS}`"));
         }
+        if task.destroys
+            && let Some(why) = state.kept_beyond_job(job, machine)
+        {
+            found.add_to(number, format!("in its storage layout, {why}"));
+        }
         if task.profile.is_none() {
             kept.extend(task.kept());
         }
