@@ -46,6 +46,7 @@ const OTHERS = {
   sorted: '/console/machines?q=frankfurt&sort=-mac',
   rack: '/console/machines?q=rack%3Dr1',
   hardware: '/console/machines/found-1?tab=hardware',
+  network: '/console/machines/found-1?tab=network',
   storage: '/console/machines/found-1?tab=storage',
   import: '/console/import',
   job: '/console/jobs/1',

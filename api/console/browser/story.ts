@@ -23,6 +23,7 @@ const PAGES = [
   'machines/web1?tab=history',
   'machines/r9-1',
   'machines/r9-3?tab=hardware',
+  'machines/r9-3?tab=network',
   'machines/r9-3?tab=storage',
   'discovered',
   'import',

@@ -3,6 +3,7 @@
 pub mod netplan;
 pub mod ssh_keys;
 
+use muster_model::netplan::truth;
 use serde_json::Value;
 
 use crate::read::{Content, Node};
@@ -85,15 +86,6 @@ pub fn is_hash(text: &str) -> bool {
 pub fn is_cut_hash(text: &str) -> bool {
     let digest = text.rsplit('$').next().unwrap_or_default();
     digest_length(text).is_some_and(|length| digest.len() != length)
-}
-
-/// The words for true and false of YAML 1.1, which netplan and cloud-init read.
-fn truth(word: &str) -> Option<bool> {
-    match word.to_lowercase().as_str() {
-        "true" | "yes" | "on" | "y" => Some(true),
-        "false" | "no" | "off" | "n" => Some(false),
-        _ => None,
-    }
 }
 
 fn is_respelled(typed: &str, value: &Value) -> bool {

@@ -5,6 +5,7 @@ use std::net::{IpAddr, SocketAddr};
 use muster_raft::Cluster;
 use muster_storage::State;
 use muster_storage::model::{Machine, Member};
+use muster_storage::state::AddressSource;
 
 /// A node as a template and a machine see it.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -31,7 +32,13 @@ impl NodeView {
     #[must_use]
     pub fn seen_by(&self, state: &State, machine: &Machine) -> Self {
         let ipv6 = state.addresses6_of(machine).first().copied();
-        let ipv6 = ipv6.filter(|_| state.address_of_machine(machine, state.time()).is_none());
+        let ipv6 = ipv6.filter(|_| {
+            let addresses = state.machine_addresses(machine, state.time());
+            // A static address may be in a network that has no node.
+            addresses
+                .iter()
+                .all(|found| found.address.is_ipv6() || found.source == AddressSource::Static)
+        });
         let address =
             ipv6.and_then(|client| state.node_address6(state.member_named(&self.name)?, client));
         Self {

@@ -17,5 +17,6 @@ pub mod power;
 pub mod redfish;
 pub mod rename;
 pub mod secrets;
+pub mod interfaces;
 pub mod storage;
 pub mod unknown;

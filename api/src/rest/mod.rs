@@ -94,6 +94,7 @@ fn handlers() -> Handlers {
         machines::power::bind,
         machines::bios::bind,
         machines::storage::bind,
+        machines::interfaces::bind,
         machines::bmc_check::bind,
         machines::rename::bind,
         machines::secrets::bind,

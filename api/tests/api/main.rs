@@ -42,6 +42,7 @@ mod in_use;
 mod install_advice;
 mod install_new;
 mod installs;
+mod interfaces;
 mod ipv6;
 mod journal;
 mod large_apply;

@@ -28,6 +28,7 @@ pub mod exec;
 pub mod fields;
 pub mod headers;
 pub mod health;
+pub mod interfaces;
 pub mod jobs;
 pub mod leases;
 pub mod lifecycle;

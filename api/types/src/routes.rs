@@ -40,6 +40,7 @@ pub static ROUTES: LazyLock<Vec<Route>> = LazyLock::new(|| {
         crate::claims::ENDPOINTS,
         crate::lifecycle::ENDPOINTS,
         crate::storage::ENDPOINTS,
+        crate::interfaces::ENDPOINTS,
         cluster::ENDPOINTS,
         crate::consoles::ENDPOINTS,
         discovery::ENDPOINTS,

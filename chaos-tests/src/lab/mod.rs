@@ -204,7 +204,7 @@ impl Lab {
     }
 
     /// Plugs in a tap and returns its name; QEMU opens it from within [`Lab::on_switch`].
-    pub(crate) fn tap(&self) -> Result<String> {
+    pub fn tap(&self) -> Result<String> {
         let name = self.unique("t");
         let switch = self.switch();
         self.ip(&switch, &format!("tuntap add dev {name} mode tap"))?;

@@ -23,6 +23,7 @@ mod pools;
 mod power;
 mod rebuild;
 mod release;
+mod interfaces;
 mod storage;
 mod timeline;
 
@@ -166,6 +167,8 @@ pub enum MachineVerb {
     },
     /// Print the params of a machine, with their values and where these come from.
     Params(Machines),
+    /// Show the NICs, bonds, bridges and VLANs of a machine, with their addresses.
+    Interfaces(Machines),
     /// Show what the next install does with the disks of a machine: what it erases, keeps and builds.
     Storage(Machines),
     /// Print the secure params of a machine with their values. The audit log notes who read them.
@@ -234,6 +237,7 @@ pub async fn run(context: &Context, verb: MachineVerb) -> Result<(), Error> {
         MachineVerb::Claims(options) => pools::claims(context, options).await,
         MachineVerb::Pools => pools::usage(context).await,
         MachineVerb::Describe(machines) => describe::run(context, &machines).await,
+        MachineVerb::Interfaces(machines) => interfaces::run(context, &machines).await,
         MachineVerb::Storage(machines) => storage::run(context, &machines).await,
         MachineVerb::Boot(options) => boot::run(context, &options).await,
         MachineVerb::Cancel(targets) => changes::cancel(context, targets).await,

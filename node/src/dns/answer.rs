@@ -6,7 +6,7 @@ use hickory_proto::op::{Edns, Header, Message, MessageType, OpCode, Query, Respo
 use hickory_proto::rr::rdata::{CNAME, MX, NS, PTR, SOA, SRV, TXT};
 use hickory_proto::rr::{DNSClass, Name, RData, Record, RecordType};
 use hickory_proto::serialize::binary::BinDecodable as _;
-use ipnet::{IpNet, Ipv4Net};
+use ipnet::{IpNet, Ipv4Net, Ipv6Net};
 use muster_storage::model::{RecordValue, Subnet, Zone};
 use muster_storage::{State, Timestamp};
 
@@ -144,6 +144,8 @@ pub fn answer(
         state,
         may_deny: knowledge == Knowledge::Current,
         near,
+        near6: near6.map(|subnet| subnet.cidr),
+        turn: header.metadata.id.into(),
         is_inside: near.is_some() || near6.is_some() || client.is_loopback(),
         wants_recursion: request.metadata.recursion_desired,
         now,
@@ -186,6 +188,10 @@ struct Lookup<'a> {
     may_deny: bool,
     /// The client's subnet.
     near: Option<&'a Subnet>,
+    /// The network of a client that asks by IPv6.
+    near6: Option<Ipv6Net>,
+    /// Which of several addresses comes first in a zone with `round_robin`. It is the id of the query, which is random.
+    turn: usize,
     /// Whether queries are forwarded for the client.
     is_inside: bool,
     /// Whether the client asks for that. A resolver that follows a delegation does not.
@@ -361,12 +367,32 @@ impl Lookup<'_> {
         }
         text.pop();
         let zone = self.state.zone_of(&text)?;
-        let records = self.state.records_of(zone, &text, self.near, self.now);
+        let mut records = self.state.records_of(zone, &text, self.near, self.now);
+        if let Some(records) = records.as_mut().filter(|records| records.len() > 1) {
+            if zone.rotates(&text) {
+                let first = self.turn % records.len();
+                records.rotate_left(first);
+            }
+            records.sort_by_key(|record| !self.is_near(record));
+        }
         Some(Known {
             zone,
             apex: name(&zone.name)?,
             data: records.map(|it| it.into_iter().filter_map(data_of).collect()),
         })
+    }
+
+    /// Whether a record is an address in the client's own network.
+    fn is_near(&self, record: &RecordValue) -> bool {
+        match record {
+            RecordValue::A(address) => self
+                .near
+                .is_some_and(|subnet| subnet.cidr.contains(address)),
+            RecordValue::Aaaa(address) => {
+                self.near6.is_some_and(|network| network.contains(address))
+            }
+            _ => false,
+        }
     }
 
     /// A reverse zone ends at a byte of the address. So a subnet has several, or a part of one.

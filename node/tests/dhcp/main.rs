@@ -26,5 +26,6 @@ mod redirects;
 mod replay;
 mod reply;
 mod service;
+mod several_nics;
 mod signed;
 mod takeover;

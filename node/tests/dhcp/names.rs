@@ -36,7 +36,7 @@ const SITE: &str = "
 ";
 
 /// The query for `NAME TYPE`, or for the name of an address.
-fn query(question: &str) -> Message {
+pub fn query(question: &str) -> Message {
     let (name, kind) = match question.split_once(' ') {
         Some((name, kind)) => (
             Name::from_ascii(format!("{name}.")).unwrap(),
@@ -50,7 +50,7 @@ fn query(question: &str) -> Message {
     message
 }
 
-fn send(world: &World, client: &str, query: &Message) -> Answer {
+pub fn send(world: &World, client: &str, query: &Message) -> Answer {
     answer(
         &world.state,
         Knowledge::Current,
@@ -72,7 +72,7 @@ fn response(world: &World, query: &Message) -> (Message, u16) {
 }
 
 /// The records of the answer, the zone of a SOA beside them, and the code of an error.
-fn ask_from(world: &World, client: &str, question: &str) -> String {
+pub fn ask_from(world: &World, client: &str, question: &str) -> String {
     let response = match send(world, client, &query(question)) {
         Answer::Send(response, _) => Message::from_vec(&response.to_vec().unwrap()).unwrap(),
         Answer::Forward(job) => {

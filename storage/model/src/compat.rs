@@ -126,6 +126,12 @@ features! {
     BiosPasswords = 8,
     /// The param `install-storage` chooses disks, and a rebuild cannot change it.
     StorageLayouts = 8,
+    /// An IPv6 address that only firmware has taken is told apart from those of the OS.
+    FirmwareAddresses6 = 8,
+    /// An apply stores a reservation that no client gets, such as one of a node's address.
+    UnservedReservations = 8,
+    /// DHCP and DNS know the bonds and static addresses of machines, and a new NIC takes over from the one that it replaces.
+    MachineInterfaces = 8,
 }
 
 impl State {

@@ -15,6 +15,7 @@ pub mod journal;
 mod kinds;
 pub mod layout;
 pub mod listing;
+pub mod netplan;
 mod records;
 mod rules;
 pub mod schema;
@@ -39,10 +40,11 @@ pub use kinds::{
     HardwareMatch, HelpGroup, Identity, InitrdSource, JournalSettings, Kind, LOCAL, Listed,
     Machine, MachinePool, Match, Medium, NamedInitrd, Object, ObjectKind, On, Param, Params,
     ParamsMut, PowerDriver, Profile, Provider, Purpose, RecordType, RecordValue, Reference,
-    RenderedFile, Reservation, Role, SecretField, Settings, SiteDhcp, Subnet, Subnet6, Subnet6Mode,
+    RelayInterface, RenderedFile, Reservation, Role, SecretField, Settings, SiteDhcp, Subnet, Subnet6, Subnet6Mode,
     SubnetMode, Syslog, Task, Template, UnknownKind, User, Webhook, WebhookFormat, Workflow,
     WorkflowStep, Zone, ZoneRecord, bios_passwords, schema_of,
 };
+pub use kinds::{PublishMode, TsigAlgorithm};
 pub use records::{
     AgentHost, AgentProcess, Agents, Alert, AlertKind, Applied, AppliedBootenv, AppliedField,
     AppliedFields, Attempt, BIOS_PARAM, Batch, BiosSettings, Block, BmcCause, BmcChange,

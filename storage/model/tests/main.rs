@@ -8,6 +8,7 @@ mod site;
 mod access;
 mod applied;
 mod artifacts;
+mod bonds;
 mod deduplication;
 mod fixed;
 mod golden;

@@ -312,6 +312,7 @@ impl RenderContext<'_> {
             "urls": urls,
             "https_urls": Vec::from_iter(https_urls),
             "address": address,
+            "primary_address": state.primary_address(machine, state.time()).or(address),
             "token": self.token,
             "hardware": state.inventory(machine.uuid).map(|it| harmless(json!(it.sighting.hardware))),
         }))

@@ -6,6 +6,7 @@ use std::net::{IpAddr, Ipv4Addr};
 use muster_storage::State;
 use muster_storage::access::{ADMIN, Rights, Target, Verb};
 use muster_storage::model::{Job, LeaseState, Machine, ObjectKind, Reservation, Selector};
+use muster_storage::state::AddressSource;
 use serde_json::{Map, Value, json};
 
 use super::context::harmless;
@@ -25,6 +26,12 @@ pub(super) fn is_discovery_rule(state: &State, actor: &str) -> bool {
     actor.starts_with("rule:") && state.user(actor).is_none()
 }
 
+/// The address that lists show. A machine that has none there may still have reported from one.
+pub(super) fn primary_address_of(state: &State, machine: &Machine) -> Option<IpAddr> {
+    let primary = state.primary_address(machine, state.time());
+    primary.or_else(|| address_of(state, machine))
+}
+
 /// The IPv4 address of a machine, or else its IPv6 address.
 pub(super) fn address_of(state: &State, machine: &Machine) -> Option<IpAddr> {
     let ipv6 = || {
@@ -39,9 +46,16 @@ pub(super) fn address_of(state: &State, machine: &Machine) -> Option<IpAddr> {
         .or_else(ipv6)
 }
 
-/// The address of a lease, else of a reservation, else that from another DHCP server, else the one
-/// from which the machine has reported its hardware.
+/// The primary address if it is a static one. Else that of the first NIC's lease, of a reservation, from another DHCP
+/// server, or the one from which the machine has reported its hardware. Released scripts rely on this order.
 fn ipv4_address_of(state: &State, machine: &Machine) -> Option<Ipv4Addr> {
+    let addresses = state.machine_addresses(machine, state.time());
+    if let Some(primary) = addresses.first()
+        && primary.source == AddressSource::Static
+        && let Some(address) = primary.ipv4()
+    {
+        return Some(address);
+    }
     let is_of_another = |address: Ipv4Addr| {
         let lease = state.lease(address);
         state.is_reserved(address) || lease.is_some_and(|it| it.object.state == LeaseState::Bound)
@@ -139,14 +153,16 @@ impl<'a> Others<'a> {
     /// A machine on which the job runs scripts. Such a script could find out the address anyway.
     pub fn worker(&self, machine: &Machine) -> Value {
         let mut value = self.any(machine);
-        value["address"] = json!(address_of(self.state, machine));
+        self.add_addresses(&mut value, machine);
         value
     }
 
     /// Any machine whose labels may be read.
     pub fn any(&self, machine: &Machine) -> Value {
-        let address = address_of(self.state, machine).filter(|_| self.may_read(machine, "address"));
-        let mut value = json!({"name": machine.name, "uuid": machine.uuid, "address": address, "labels": machine.labels});
+        let mut value = json!({"name": machine.name, "uuid": machine.uuid, "address": null, "primary_address": null, "labels": machine.labels});
+        if self.may_read(machine, "address") {
+            self.add_addresses(&mut value, machine);
+        }
         if self.has_params {
             value["params"] = self.params(machine).into();
         }
@@ -157,6 +173,11 @@ impl<'a> Others<'a> {
             value["hardware"] = harmless(json!(inventory.sighting.hardware));
         }
         value
+    }
+
+    fn add_addresses(&self, value: &mut Value, machine: &Machine) {
+        value["address"] = json!(address_of(self.state, machine));
+        value["primary_address"] = json!(primary_address_of(self.state, machine));
     }
 
     fn params(&self, machine: &Machine) -> Map<String, Value> {

@@ -46,8 +46,14 @@ pub fn only_readable<'a>(
 
 /// Whether all params may be read from which the storage plan of a machine follows.
 pub fn reads_storage_plan(rights: &Rights, state: &State, machine: &Machine) -> bool {
+    let sources: Vec<&str> = state.plan_params().collect();
+    reads_params(rights, state, machine, &sources)
+}
+
+/// Whether all of these params may be read that a machine has.
+pub fn reads_params(rights: &Rights, state: &State, machine: &Machine, names: &[&str]) -> bool {
     let mut params = state.params(Some(machine));
-    params.retain(|name, _| state.plan_params().any(|source| source == *name));
+    params.retain(|name, _| names.contains(name));
     params.len() == only_readable(rights, machine, params).len()
 }
 

@@ -15,7 +15,7 @@ use serde_json::{Map, Value, json};
 use uuid::Uuid;
 
 use super::context::{OUTPUTS, PARAMS, Secret, Seen, harmless};
-use super::others::{Others, address_of, rights_of};
+use super::others::{Others, address_of, primary_address_of, rights_of};
 use super::preview::{LATER, Preview};
 use super::tags::{fields_of, is_in_word, tags};
 use super::{Job, RenderContext, Sources, What};
@@ -165,8 +165,11 @@ impl StepScript<'_> {
         for (name, value) in given {
             variables[PARAMS][name] = value.clone();
         }
-        if let Some(address) = context.machine.and_then(|it| address_of(state, it)) {
+        if let Some(machine) = context.machine
+            && let Some(address) = address_of(state, machine)
+        {
             variables["machine"]["address"] = json!(address);
+            variables["machine"]["primary_address"] = json!(primary_address_of(state, machine));
         }
         seen
     }

@@ -4,6 +4,7 @@
 mod ipv6;
 mod leases;
 mod names;
+mod replaced_nics;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
@@ -123,6 +124,7 @@ impl<'a> Site<'a> {
     /// Who loses something by the change of an object that is not an IPv4 subnet.
     fn hurt_by(&self, kind: ObjectKind, key: &str) -> Vec<String> {
         match kind {
+            ObjectKind::Machine => replaced_nics::of_machine(self, key),
             ObjectKind::Subnet6 => ipv6::of_subnet(self, key),
             ObjectKind::Reservation => leases::of_reservation(self, key)
                 .into_iter()

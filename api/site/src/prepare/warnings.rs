@@ -14,7 +14,7 @@ use muster_types::fields;
 use super::param_typos::ParamTypos;
 use super::size::too_large;
 use super::{bootenv, changed_rules, dhcp, install_params, ratcheting, records, steps};
-use crate::visible;
+use crate::{view, visible};
 
 /// How many warnings one answer includes.
 const TOLD_MAX: usize = 100;
@@ -85,6 +85,7 @@ const SITE_RULES: &[Rule] = &[
     dhcp::clashes,
     dhcp::unknown_classes,
     has_unused_reservation,
+    is_for_removed_nic,
     has_unfit_media,
 ];
 
@@ -129,6 +130,8 @@ fn of_each<'a>(
         texts.extend(stops_webhooks(rights, state, object));
         texts.extend(differs_in_case(rights, state, object));
         texts.extend(typos.of_object(object));
+        let conflicts = state.address_conflicts(object).into_iter();
+        texts.extend(conflicts.map(|conflict| view::address_conflict(rights, &conflict)));
         if let Object::Machine(machine) = object
             && visible::field(rights, &Target::machine(machine), fields::IN_USE)
         {
@@ -296,6 +299,25 @@ fn has_unused_reservation(state: &State, object: &Object) -> Vec<String> {
         )
     };
     unused.map(warning).collect()
+}
+
+/// Discovery replaces a MAC without anybody reading a warning, so `doctor` has to find this.
+fn is_for_removed_nic(state: &State, object: &Object) -> Vec<String> {
+    let warning = || {
+        let Object::Reservation(reservation) = object else {
+            return None;
+        };
+        let lease = &state.lease(reservation.address)?.object;
+        let mac = reservation.mac.filter(|mac| lease.mac == Some(*mac))?;
+        let machine = state.machine_with_uuid(lease.machine?)?;
+        state.machine_with_mac(mac).is_none().then(|| {
+            format!(
+                "mac: machine `{}` no longer has {mac}, so it does not get this address; set the MAC of its new NIC",
+                machine.name
+            )
+        })
+    };
+    warning().into_iter().collect()
 }
 
 fn has_unfit_media(state: &State, object: &Object) -> Vec<String> {

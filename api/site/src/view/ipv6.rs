@@ -12,8 +12,11 @@ const SUBNETS_MAX: usize = 32;
 
 /// The field `addresses6` of a machine.
 pub fn addresses6(state: &State, machine: &Machine) -> Vec<String> {
-    let addresses = state.addresses6_of(machine);
-    addresses.iter().map(ToString::to_string).collect()
+    let addresses = state.machine_addresses(machine, state.time()).into_iter();
+    addresses
+        .filter(|found| found.address.is_ipv6())
+        .map(|found| found.address.to_string())
+        .collect()
 }
 
 /// What a NIC would get in each IPv6 subnet that may be read. The one in which it was last comes first.

@@ -3,12 +3,16 @@
 use muster_storage::State;
 use muster_storage::access::{Rights, Target};
 use muster_storage::model::{HIDDEN, Machine, MachineClaim, Pooled};
+use muster_storage::state::AddressSource;
 use muster_types::claims::{Claim, ClaimedMachine, CreationPhase};
 use muster_types::fields::{CLAIM, INSTALL, POWER};
 use serde_json::{Map, Value};
 
 use super::{field, machine};
 use crate::view;
+
+/// How many warnings about its addresses a claim shows. All of its machines may have the same one.
+const WARNINGS_MAX: usize = 10;
 
 /// Whether it may be read where a machine stands in its pool. Who has released it sees how that ends.
 pub fn pooled(rights: &Rights, state: &State, pooled: &Pooled) -> bool {
@@ -71,7 +75,14 @@ pub fn claim(
             .iter()
             .map(|(machine, pooled)| claimed(rights, state, machine, pooled))
             .collect(),
-        warnings: Vec::new(),
+        warnings: address_warnings(
+            rights,
+            state,
+            &machines
+                .iter()
+                .map(|(machine, _)| *machine)
+                .collect::<Vec<_>>(),
+        ),
         plan: Vec::new(),
     })
 }
@@ -125,13 +136,29 @@ fn claimed(rights: &Rights, state: &State, machine: &Machine, pooled: &Pooled) -
     shown
 }
 
-/// The address that the name of a machine stands for, and then its other leased ones.
+/// The primary IPv4 address of a machine, and then its other static and leased ones.
 fn addresses(state: &State, machine: &Machine) -> Vec<String> {
-    let mut addresses = Vec::from_iter(state.address_of_machine(machine, state.time()));
-    for lease in state.leases_on_cards(machine) {
-        if !addresses.contains(&lease.address) {
-            addresses.push(lease.address);
-        }
-    }
-    addresses.iter().map(ToString::to_string).collect()
+    let all = state.machine_addresses(machine, state.time());
+    let is_in_use = |source| matches!(source, AddressSource::Static | AddressSource::Lease);
+    let shown = all
+        .iter()
+        .enumerate()
+        .filter(|(rank, found)| *rank == 0 || is_in_use(found.source));
+    let addresses = shown.filter_map(|(_, found)| found.ipv4());
+    addresses.map(|address| address.to_string()).collect()
+}
+
+/// The conflicts of the static addresses that the machines of a claim have.
+fn address_warnings(rights: &Rights, state: &State, machines: &[&Machine]) -> Vec<String> {
+    let readable = machines
+        .iter()
+        .filter(|machine| field(rights, &Target::machine(machine), "address"));
+    let warnings = readable.flat_map(|machine| {
+        let conflicts = state.address_conflicts_of(machine).into_iter();
+        conflicts.map(|conflict| {
+            let text = view::address_conflict(rights, &conflict);
+            format!("machine `{}`: {text}", machine.name)
+        })
+    });
+    warnings.take(WARNINGS_MAX).collect()
 }

@@ -76,6 +76,7 @@ async fn claim(
     let shown = held(&app, &caller, &order.holder, &order.pool)?;
     warnings.extend(ignored_secrets(&app, &order, &values));
     warnings.extend(super::changes::expiry_warning(&new, &shown));
+    warnings.extend(shown.warnings.iter().cloned());
     Ok(Json(Claim { warnings, ..shown }))
 }
 

@@ -280,6 +280,7 @@ fn of_row(state: &State, row: Row) -> Option<(Revision, String, Value)> {
             "deleted_machine".into(),
             json!({"name": deleted.name, "at": deleted.at, "lifecycle": deleted.lifecycle}),
         ),
+        Row::TenantNetwork(source) => (whole, "tenant_network".into(), json!(source)),
         Row::PoolExit(exit) => (whole, "pool_exit".into(), json!(exit)),
         Row::Claim(it) => {
             let sealed: Map<String, Value> = it

@@ -56,6 +56,9 @@ pub struct DiskState {
     /// While it is partly written: the OS that it had. An installer or an erase may stop before it writes anything.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub former_os: Option<String>,
+    /// Whether its OS was installed with static addresses from the param `network`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_static_addresses: bool,
 }
 
 /// What a disk has.

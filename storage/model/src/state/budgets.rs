@@ -190,6 +190,7 @@ fn price(row: &Row) -> Option<(Budget, u64)> {
         Row::BlockedAddress(blocked) => {
             (Budget::of_kind(ObjectKind::Reservation), row_cost(blocked))
         }
+        Row::TenantNetwork(source) => (Budget::Objects, row_cost(source)),
         Row::DeletedMachine(deleted) => (Budget::Objects, row_cost(deleted)),
         Row::PoolExit(exit) => (Budget::Claims, row_cost(exit)),
         Row::FormerMark(it) => (Budget::Marks, row_cost(it)),

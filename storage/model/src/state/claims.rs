@@ -168,7 +168,7 @@ impl State {
     }
 
     /// None for nodes, and for root on the socket of a node, who has the name `admin`.
-    fn rights_of_actor(&self, actor: &Actor) -> Option<Rights> {
+    pub(in crate::state) fn rights_of_actor(&self, actor: &Actor) -> Option<Rights> {
         Rights::of_user(self, &actor.0).filter(|_| actor.0 != ADMIN)
     }
 

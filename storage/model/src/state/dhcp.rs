@@ -11,5 +11,6 @@ pub(super) mod ipv6;
 pub(super) mod lease_import;
 pub(super) mod offer;
 pub(super) mod ports;
+mod same_client;
 pub(super) mod service_addresses;
 pub(super) mod without_quorum;

@@ -28,6 +28,7 @@ impl State {
         copy.jobs.clone_from(&self.jobs);
         copy.claims.clone_from(&self.claims);
         copy.lifecycles.clone_from(&self.lifecycles);
+        copy.networks.clone_from(&self.networks);
         copy.discovery = self.discovery.rehearsed();
         copy.machines_by_mac.clone_from(&self.machines_by_mac);
         copy.machines_by_uuid.clone_from(&self.machines_by_uuid);

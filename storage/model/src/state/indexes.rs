@@ -76,6 +76,7 @@ impl State {
             self.pools.set_site(&site);
         }
         self.host_names.index_object(before, after);
+        self.index_networks(before, after);
         if kind == ObjectKind::Reservation {
             if let Some(Object::Reservation(reservation)) = before {
                 self.reservations.remove(reservation);

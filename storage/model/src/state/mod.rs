@@ -13,6 +13,7 @@ mod discovery;
 mod dns;
 mod dry_run;
 mod indexes;
+mod interfaces;
 mod jobs;
 mod lifecycle;
 mod load;
@@ -40,9 +41,13 @@ pub use dhcp::offer::{Claim, Grant, Offer, PoolUsage};
 pub use dhcp::ports::TakenPort;
 pub use dhcp::without_quorum::{BlockedAddress, LEASE_WITHOUT_QUORUM_SECS, RemovedNode};
 pub use discovery::{DISCOVERED_MAX, DISCOVERED_PER_MINUTE, DISCOVERY, Judgement, MachineMatch};
+pub use dns::published::DnsKey;
 pub use dns::zone_names::{ListedName, NameOwner, NameSource};
 pub use dns::zones::parents;
 pub use dry_run::DryRunState;
+pub use interfaces::{
+    AddressConflict, AddressRival, AddressSource, MachineAddress, MachineInterface, NetworkSource,
+};
 pub use jobs::{AgentAction, Plan, Unavailable};
 pub use lifecycle::MachineStatus;
 pub use load::{DecodedRow, PartialState};

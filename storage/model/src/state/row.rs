@@ -10,6 +10,7 @@ use uuid::Uuid;
 
 use super::deduplication::Remembered;
 use super::dhcp::without_quorum::BlockedAddress;
+use super::interfaces::NetworkSource;
 use super::table::{ClusterIdentity, Meta};
 use crate::command::RequestId;
 use crate::event::Change;
@@ -101,6 +102,8 @@ pub enum RowKey {
     Lifecycle(Uuid),
     /// A deleted machine, by the UUID that it had and the revision of its deletion. Since schema 8.
     DeletedMachine(Uuid, Revision),
+    /// A machine or profile whose static addresses a tenant has set. Since schema 8.
+    TenantNetwork(NetworkSource),
 }
 
 /// The value of a row.
@@ -183,6 +186,8 @@ pub enum Row {
     Lifecycle(Arc<Lifecycle>),
     /// See [`RowKey::DeletedMachine`].
     DeletedMachine(Arc<DeletedMachine>),
+    /// See [`RowKey::TenantNetwork`].
+    TenantNetwork(NetworkSource),
 }
 
 /// A row to write, or to delete if it has no value.
@@ -247,6 +252,7 @@ impl RowKey {
             Self::PoolExit(machine) => table(33, machine.as_bytes()),
             Self::Health(machine) => table(35, machine.as_bytes()),
             Self::BlockedAddress(address) => table(36, &address.octets()),
+            Self::TenantNetwork(source) => table(39, source.encode().as_bytes()),
             Self::Lifecycle(machine) => table(37, machine.as_bytes()),
             Self::DeletedMachine(machine, revision) => table(
                 38,
@@ -295,6 +301,7 @@ impl Row {
             Self::PoolExit(exit) => RowKey::PoolExit(exit.machine),
             Self::Health(health) => RowKey::Health(health.machine),
             Self::BlockedAddress(blocked) => RowKey::BlockedAddress(blocked.address),
+            Self::TenantNetwork(source) => RowKey::TenantNetwork(source.clone()),
             Self::Lifecycle(lifecycle) => RowKey::Lifecycle(lifecycle.machine),
             Self::DeletedMachine(deleted) => {
                 RowKey::DeletedMachine(deleted.lifecycle.machine, deleted.revision)

@@ -16,6 +16,7 @@ use super::dhcp::client_index::ClientIndex;
 use super::dhcp::without_quorum::{BlockedAddress, RemovedNode};
 use super::discovery::DiscoveryTables;
 use super::dns::host_names::HostNames;
+use super::interfaces::NetworkIndex;
 use super::jobs::JobTables;
 use super::lifecycle::LifecycleTables;
 use super::objects::label_index::LabelIndex;
@@ -64,6 +65,7 @@ pub struct State {
     pub(super) jobs: JobTables,
     pub(super) claims: ClaimTables,
     pub(super) lifecycles: LifecycleTables,
+    pub(super) networks: NetworkIndex,
     pub(super) provider_keys: BTreeMap<String, ProviderKeys>,
     // The fields from here on are computed from the rows by `index`.
     pub(crate) machines_by_mac: BTreeMap<Mac, String>,
@@ -256,6 +258,7 @@ impl State {
             .chain(self.jobs.rows())
             .chain(self.claims.rows())
             .chain(self.lifecycles.rows())
+            .chain(self.networks.rows())
             .chain(self.provider_keys.values().cloned().map(Row::ProviderKeys))
             .map(|row| (row.key(0), row));
         rows.extend(others);
@@ -532,10 +535,15 @@ impl State {
                 | RowKey::Agents(_),
                 row,
             ) => self.jobs.index(key, row),
-            (
-                RowKey::Pooled(_) | RowKey::Claim(..) | RowKey::Unerased(_) | RowKey::PoolExit(_),
-                row,
-            ) => self.claims.index(key, row),
+            (RowKey::Claim(holder, pool), row) => {
+                let old = self.claims.index(key, row);
+                self.index_claim_network(holder, pool);
+                old
+            }
+            (RowKey::Pooled(_) | RowKey::Unerased(_) | RowKey::PoolExit(_), row) => {
+                self.claims.index(key, row)
+            }
+            (RowKey::TenantNetwork(source), row) => self.index_tenant_network(source, row),
             (RowKey::Applied(kind, key), row) => {
                 let table = self.applied.entry(*kind).or_default();
                 let old = match row {

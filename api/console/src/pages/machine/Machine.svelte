@@ -29,6 +29,7 @@
   import Claim from './Claim.svelte';
   import Files from './Files.svelte';
   import Health from './Health.svelte';
+  import Interfaces from './Interfaces.svelte';
   import Inventory from './Inventory.svelte';
   import OutOfService from './OutOfService.svelte';
   import Overview from './Overview.svelte';
@@ -45,6 +46,7 @@
     'files',
     'params',
     'hardware',
+    'network',
     'storage',
     'health',
     'jobs',
@@ -163,6 +165,8 @@
       <Params name={value.name} {on} {canWrite} />
     {:else if tab === 'hardware'}
       <Inventory name={value.name} {on} {onboot} />
+    {:else if tab === 'network'}
+      <Interfaces name={value.name} {on} />
     {:else if tab === 'storage'}
       <Storage name={value.name} {on} />
     {:else if tab === 'health' && machine}

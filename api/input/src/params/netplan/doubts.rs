@@ -3,9 +3,8 @@
 use std::net::IpAddr;
 
 use ipnet::IpNet;
+use muster_model::netplan::{KINDS, prefixes};
 use serde_json::Value;
-
-use super::{KINDS, prefixes};
 
 /// What is doubtful in settings that [`super::read`] has read, each with what to do.
 pub fn doubts(settings: &Value) -> Vec<String> {

@@ -1,5 +1,6 @@
 //! The systems `image`, `rescue` and `memtest`, with the commands of their guides in `docs/guides/os/`.
 
+mod bond;
 mod checks;
 mod debian;
 mod memtest;
@@ -116,7 +117,17 @@ impl Site {
 
     /// Switches `web1` on. It tries the network first, and then these disks.
     fn start(&self, firmware: Firmware, disks: &[&str]) -> Result<Machine> {
-        let mut arguments = vec!["-m".to_owned(), "1024".to_owned()];
+        self.start_with(firmware, disks, Vec::new())
+    }
+
+    /// The same, with further arguments to QEMU.
+    fn start_with(
+        &self,
+        firmware: Firmware,
+        disks: &[&str],
+        mut arguments: Vec<String>,
+    ) -> Result<Machine> {
+        arguments.extend(["-m".to_owned(), "1024".to_owned()]);
         for (place, serial) in (2..).zip(disks) {
             let file = self.file(serial);
             let size = if serial.ends_with("-4kn") { 4096 } else { 512 };

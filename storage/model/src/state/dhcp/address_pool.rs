@@ -9,6 +9,7 @@ use smallvec::SmallVec;
 
 use super::fixed::{named, named_in};
 use super::offer::Claim;
+use crate::state::indexes::update;
 use crate::{Lease, Mac, Octets, Pool, Record, Reservation, SiteDhcp, Subnet, TextOctets};
 use uuid::Uuid;
 
@@ -29,6 +30,8 @@ pub(in crate::state) struct Pools {
     reserved: BTreeSet<Ipv4Addr>,
     /// The addresses of changed reservations that are not free yet.
     blocked: BTreeSet<Ipv4Addr>,
+    /// The static addresses that operators have given to machines.
+    statics: BTreeSet<Ipv4Addr>,
 }
 
 #[derive(Clone, Debug)]
@@ -280,12 +283,10 @@ impl Pools {
                     map.set(*address, true);
                 }
             }
-            for address in self
-                .reserved
-                .range(range.clone())
-                .chain(self.blocked.range(range))
-            {
-                map.set(*address, true);
+            for kept in [&self.reserved, &self.blocked, &self.statics] {
+                for address in kept.range(range.clone()) {
+                    map.set(*address, true);
+                }
             }
         }
         self.networks.insert(
@@ -320,7 +321,8 @@ impl Pools {
     }
 
     pub fn set_leased(&mut self, address: Ipv4Addr, leased: bool) {
-        let taken = leased || self.reserved.contains(&address) || self.blocked.contains(&address);
+        let kept = [&self.reserved, &self.blocked, &self.statics];
+        let taken = leased || kept.iter().any(|kept| kept.contains(&address));
         self.set(address, taken);
     }
 
@@ -344,11 +346,17 @@ impl Pools {
         is_blocked: bool,
         leases: &BTreeMap<Ipv4Addr, Arc<Record<Lease>>>,
     ) {
-        if is_blocked {
-            self.blocked.insert(address);
-        } else {
-            self.blocked.remove(&address);
-        }
+        update(&mut self.blocked, [address], is_blocked);
+        self.refresh(address, leases);
+    }
+
+    pub fn set_static(
+        &mut self,
+        address: Ipv4Addr,
+        is_static: bool,
+        leases: &BTreeMap<Ipv4Addr, Arc<Record<Lease>>>,
+    ) {
+        update(&mut self.statics, [address], is_static);
         self.refresh(address, leases);
     }
 

@@ -11,7 +11,7 @@ use crate::command::{DhcpClient, Rejection};
 use crate::state::table::State;
 use crate::{
     ClientKey, Feature, Lease, LeaseRule, LeaseState, Mac, Machine, Match, Octets, Pool, Record,
-    Reservation, Subnet, SubnetMode, Timestamp,
+    Subnet, SubnetMode, Timestamp,
 };
 
 /// The shortest lease that a client can ask for, in seconds. Shorter ones would cause too many writes.
@@ -328,7 +328,7 @@ impl State {
                 && claim(*address) != Claim::Offered
         };
         let previous = self
-            .leases_of(&key)
+            .leases_with_bond(&key)
             .filter(|record| record.object.state != LeaseState::Declined)
             .filter(|record| free(&record.object.address))
             .max_by_key(|record| record.object.bound_at)
@@ -371,7 +371,7 @@ impl State {
         if let Some(address) = self.reserved_for(client, subnet).find(allowed) {
             return Some((address, Grant::Reservation));
         }
-        self.leases_of(key)
+        self.leases_with_bond(key)
             .map(|record| &record.object)
             .filter(|lease| lease.state == LeaseState::Bound && lease.expires_at > now)
             .map(|lease| lease.address)
@@ -380,7 +380,7 @@ impl State {
     }
 
     /// The addresses in `subnet` that are reserved for the client. First those by machine, then by MAC, by client
-    /// identifier, by the UUID of its firmware, and by the switch port.
+    /// identifier, by the UUID of its firmware, by the switch port, and by the MAC of another member of its bond.
     pub(in crate::state) fn reserved_for<'a>(
         &'a self,
         client: &'a DhcpClient,
@@ -408,11 +408,16 @@ impl State {
             let remote = self.remote_id(client, subnet);
             self.reservations.of_place(circuit, remote)
         });
+        let by_bond = card
+            .into_iter()
+            .flat_map(|mac| self.bond_partners(mac))
+            .flat_map(|partner| self.reservations.of_mac(partner));
         by_machine
             .chain(by_mac)
             .chain(by_id)
             .chain(by_uuid.into_iter().flatten())
             .chain(by_place.into_iter().flatten())
+            .chain(by_bond)
             .filter(|address| subnet.cidr.contains(address))
     }
 
@@ -432,7 +437,7 @@ impl State {
             .reserved_for(client, subnet)
             .any(|reserved| reserved == address);
         let record = self.leases.get(&address);
-        let own = record.filter(|record| record.object.client == *key);
+        let own = record.filter(|record| self.is_of_client_or_bond(&record.object, key));
         if self.withheld(client, subnet, address, own, own_reservation) {
             return Err(foreign);
         }
@@ -445,8 +450,12 @@ impl State {
                 self.pools.pooled_for(address, class)
             }
         };
-        let dynamic =
-            subnet.mode == SubnetMode::Full && !self.pools.is_reserved(address) && pooled();
+        // A client that has a machine's static address keeps it, and no other one gets it.
+        let is_bound = own.is_some_and(|record| record.object.state == LeaseState::Bound);
+        let dynamic = subnet.mode == SubnetMode::Full
+            && !self.pools.is_reserved(address)
+            && (is_bound || !self.is_static_address(address))
+            && pooled();
         if !own_reservation && !dynamic {
             return Err(foreign);
         }
@@ -464,12 +473,11 @@ impl State {
         match lease {
             None => Ok(()),
             Some(lease) if lease.free => Ok(()),
-            Some(lease) if lease.client == *key && lease.state != LeaseState::Declined => Ok(()),
-            // The client has its reserved address already, but under another identity or on another card.
+            Some(lease) if own.is_some() && lease.state != LeaseState::Declined => Ok(()),
             Some(lease)
                 if own_reservation
                     && lease.state != LeaseState::Declined
-                    && (self.is_same_card(lease, client) || self.is_of_further_card(lease)) =>
+                    && self.may_take_over(lease, client) =>
             {
                 Ok(())
             }
@@ -487,31 +495,6 @@ impl State {
             let [a, b, c, _, _, d, e, f] = *id.0.last_chunk()?;
             Some(Mac([a, b, c, d, e, f]))
         })
-    }
-
-    /// Whether a lease is of one of several cards that its address is reserved for. The site has said that these are
-    /// one client, which uses one of them at a time.
-    fn is_of_further_card(&self, lease: &Lease) -> bool {
-        let reservation = self.get::<Reservation>(&lease.address.to_string());
-        let Some(reservation) = reservation.filter(|it| !it.other_macs.is_empty()) else {
-            return false;
-        };
-        let machine = lease.mac.and_then(|mac| self.machine_with_mac(mac));
-        reservation.macs().any(|mac| Some(mac) == lease.mac)
-            || machine.is_some_and(|it| Some(it.uuid) == reservation.machine)
-            || reservation.client_id.is_some()
-                && reservation.client_id.as_ref() == lease.client_id.as_deref()
-    }
-
-    /// Whether a lease is that of this client's network card, perhaps under another identity.
-    pub(super) fn is_same_card(&self, lease: &Lease, client: &DhcpClient) -> bool {
-        let card = self.card_of(lease.mac, lease.client_id.as_deref());
-        let one_has_no_mac = lease.mac.is_none() || client.mac.is_none();
-        card.is_some() && card == self.card_of(client.mac, client.client_id.as_ref())
-            || self.supports(Feature::Infiniband)
-                && one_has_no_mac
-                && lease.client_id.is_some()
-                && lease.client_id.as_deref() == client.client_id.as_ref()
     }
 
     /// Checks whether the client can get a lease of exactly this address. Returns what is needed to write the lease.

@@ -103,7 +103,11 @@ impl State {
         let reservation = self.get::<Reservation>(&address.to_string());
         let is_listed =
             |wanted| reservation.is_some_and(|present| present.macs().any(|mac| mac == wanted));
-        let is_former = |mac| mac == blocked.mac || (is_listed(mac) && is_listed(blocked.mac));
+        let is_former = |mac| {
+            mac == blocked.mac
+                || (is_listed(mac) && is_listed(blocked.mac))
+                || self.are_bonded(mac, blocked.mac)
+        };
         !self
             .card_of(client.mac, client.client_id.as_ref())
             .is_some_and(is_former)

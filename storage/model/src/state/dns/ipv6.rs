@@ -1,9 +1,9 @@
 //! The AAAA and PTR records of hosts in IPv6 subnets.
 
-use std::net::Ipv6Addr;
+use std::net::{IpAddr, Ipv6Addr};
 
 use crate::state::table::State;
-use crate::{Member, Object, RecordValue, Subnet6, Zone, is_host_name};
+use crate::{Member, Object, RecordValue, Subnet6, Timestamp, Zone};
 
 impl State {
     /// The zone in which the addresses of an IPv6 subnet have their names. It is chosen as for IPv4.
@@ -16,28 +16,38 @@ impl State {
         if let Some(node) = self.node_with6(address) {
             return Some(zone.name_of_node(node));
         }
-        if let Some(machine) = self
-            .machine_at6(address)
-            .filter(|machine| is_host_name(&machine.name))
-        {
-            let name = self.name_in(zone, &machine.name);
-            return Some(name.unwrap_or_else(|| machine.name.to_ascii_lowercase()));
+        let name_of = |machine| self.name_of_machine(zone, machine);
+        if let Some(name) = self.machine_at6(address).and_then(name_of) {
+            return Some(name);
         }
         let fixed = zone.records.iter().find(|record| {
             !record.name.starts_with('*')
                 && record.read(&zone.name) == Ok(RecordValue::Aaaa(address))
-        })?;
-        Some(fixed.name_in(&zone.name))
+        });
+        let by_param = || name_of(self.machine_at_static(address.into(), self.time())?);
+        fixed
+            .map(|record| record.name_in(&zone.name))
+            .or_else(by_param)
     }
 
     /// The addresses of a machine in the subnets of a zone. Reservations have none.
-    pub(super) fn host_addresses6(&self, zone: &Zone, host: &Object) -> Vec<Ipv6Addr> {
+    pub(super) fn host_addresses6(
+        &self,
+        zone: &Zone,
+        host: &Object,
+        now: Timestamp,
+    ) -> Vec<Ipv6Addr> {
         let Object::Machine(machine) = host else {
             return Vec::new();
         };
-        let mut addresses = self.addresses6_of(machine);
-        addresses.retain(|address| self.is_covered6(zone, *address));
+        let addresses = self.machine_addresses(machine, now).into_iter();
         addresses
+            .filter_map(|found| match found.address {
+                IpAddr::V6(address) if found.is_named => Some(address),
+                _ => None,
+            })
+            .filter(|address| self.is_covered6(zone, *address))
+            .collect()
     }
 
     /// The addresses of a node in the subnets of a zone, other than the one that it advertises.

@@ -208,7 +208,7 @@ impl State {
         addresses.retain(|it| self.is_covered(zone, *it));
         addresses.sort_unstable();
         addresses.dedup();
-        let addresses6 = self.host_addresses6(zone, host);
+        let addresses6 = self.host_addresses6(zone, host, now);
         let why = if let Some(inner) = self.zone_of(&name).filter(|it| it.name != zone.name) {
             format!("{name} belongs to zone `{}`", inner.name)
         } else if zone.fixed(zone.relative(&name)?).is_some() {

@@ -35,6 +35,7 @@ impl Zone {
         }
     }
 
+    /// The fixed records of a name without the zone.
     pub(in crate::state) fn fixed(&self, relative: &str) -> Option<Vec<RecordValue>> {
         let records = self
             .records
@@ -47,6 +48,12 @@ impl Zone {
             values.retain(|value| seen.insert(value.clone()));
         }
         (!values.is_empty()).then_some(values)
+    }
+
+    /// Whether the addresses of a name take turns. Those of a host keep their order.
+    pub fn rotates(&self, name: &str) -> bool {
+        let is_fixed = |relative| self.fixed(relative).is_some();
+        self.round_robin && self.relative(name).is_some_and(is_fixed)
     }
 
     fn has_records_below(&self, relative: &str) -> bool {
@@ -164,16 +171,15 @@ impl State {
         }
         let owners = Vec::from_iter(self.hosts_named(zone, name));
         let mut addresses = Vec::from_iter(owners.iter().flat_map(|it| self.addresses_of(it, now)));
-        addresses.retain(|it| self.is_covered(zone, *it));
-        addresses.sort_unstable();
-        addresses.dedup();
+        let mut seen = BTreeSet::new();
+        addresses.retain(|address| self.is_covered(zone, *address) && seen.insert(*address));
         let exists = !owners.is_empty()
             || relative == ZoneRecord::APEX
             || zone.has_records_below(relative)
             || self.host_names.has_below(name);
         let addresses6 = owners
             .iter()
-            .flat_map(|owner| self.host_addresses6(zone, owner));
+            .flat_map(|owner| self.host_addresses6(zone, owner, now));
         let records = addresses.into_iter().map(RecordValue::A);
         exists.then(|| records.chain(addresses6.map(RecordValue::Aaaa)).collect())
     }
@@ -239,49 +245,17 @@ impl State {
         }
     }
 
+    /// The addresses for which the name of a machine or a reservation stands, the primary one first.
     pub(in crate::state) fn addresses_of(&self, owner: &Object, now: Timestamp) -> Vec<Ipv4Addr> {
         match owner {
             Object::Reservation(reservation) => vec![reservation.address],
-            Object::Machine(machine) => self.addresses_of_machine(machine, now),
+            Object::Machine(machine) => {
+                let addresses = self.machine_addresses(machine, now).into_iter();
+                let named = addresses.filter(|found| found.is_named);
+                named.filter_map(|found| found.ipv4()).collect()
+            }
             _ => Vec::new(),
         }
-    }
-
-    /// The best address of a machine that DNS gives. If no zone has any, it is the best of the others. In proxy mode
-    /// it is the one from the other DHCP server.
-    pub fn address_of_machine(&self, machine: &Machine, now: Timestamp) -> Option<Ipv4Addr> {
-        let is_served = |address: &Ipv4Addr| {
-            let subnet = self.subnet_with(&[*address], *address);
-            subnet.is_some_and(|subnet| self.all::<Zone>().any(|zone| zone.covers(subnet)))
-        };
-        let addresses = self.addresses_of_machine(machine, now);
-        let served = addresses.iter().copied().find(is_served);
-        let external = || Some(self.external_leases(machine).next()?.address);
-        served.or(addresses.first().copied()).or_else(external)
-    }
-
-    /// The addresses for which the name of a machine stands, the best one first: those that are reserved and leased,
-    /// the other leased ones in the order of its cards, and the other reserved ones. A machine with several addresses
-    /// leaves out those that have names of their own.
-    fn addresses_of_machine(&self, machine: &Machine, now: Timestamp) -> Vec<Ipv4Addr> {
-        let leases = self.leases_on_cards(machine);
-        let in_use = leases.filter(|it| it.expires_at > now && !self.has_left(it));
-        let mut leased = Vec::from_iter(in_use.map(|it| it.address));
-        if self.external_leases(machine).next().is_some() {
-            leased.retain(|address| !self.is_proxied(*address));
-        }
-        leased.sort_by_key(|address| !self.is_reserved(*address));
-        let has_other_name = |address: &Ipv4Addr| {
-            let name = self
-                .reservation_at(*address)
-                .and_then(|it| it.name.as_deref());
-            name.is_some_and(|it| !first_label(it).eq_ignore_ascii_case(first_label(&machine.name)))
-        };
-        let (others, own): (Vec<_>, Vec<_>) = leased
-            .into_iter()
-            .chain(self.kept_for(machine))
-            .partition(has_other_name);
-        if own.is_empty() { others } else { own }
     }
 
     /// Of the clients that have chosen a name, the one that has had it longest.
@@ -333,11 +307,22 @@ impl State {
         }) {
             return Some(record.name_in(&zone.name));
         }
+        if let Some(machine) = self.machine_at_static(address.into(), now) {
+            return self.name_of_machine(zone, machine);
+        }
         let label = label_of(self.live_lease(address, now)?)?.to_ascii_lowercase();
         let name = format!("{label}.{}", zone.name);
         let is_its_own = self.records_by_site(zone, &name, None, now).is_none()
             && self.client_named(zone, &label, now)?.address == address;
         is_its_own.then_some(name)
+    }
+
+    /// The whole name of a machine, also if that is in another zone.
+    pub(super) fn name_of_machine(&self, zone: &Zone, machine: &Machine) -> Option<String> {
+        is_host_name(&machine.name).then(|| {
+            self.name_in(zone, &machine.name)
+                .unwrap_or_else(|| machine.name.to_ascii_lowercase())
+        })
     }
 
     /// The name of the reservation or the machine that has an address.
@@ -356,7 +341,7 @@ impl State {
         own.or_else(|| Some(machine()?.name.as_str()).filter(|it| is_host_name(it)))
     }
 
-    fn reservation_at(&self, address: Ipv4Addr) -> Option<&Reservation> {
+    pub(in crate::state) fn reservation_at(&self, address: Ipv4Addr) -> Option<&Reservation> {
         self.get(&address.to_string())
     }
 

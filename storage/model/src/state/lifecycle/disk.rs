@@ -46,10 +46,13 @@ impl State {
 
     /// An installer has started, or has reported.
     pub(in crate::state) fn note_install(&mut self, install: &Install, contents: DiskContents) {
-        self.set_disk(
-            install.machine,
-            written(contents, Some(&install.bootenv), self.time()),
-        );
+        let machine = self.machine_with_uuid(install.machine);
+        let disk = DiskState {
+            has_static_addresses: contents == DiskContents::Os
+                && machine.is_some_and(|machine| self.installs_static_addresses(machine)),
+            ..written(contents, Some(&install.bootenv), self.time())
+        };
+        self.set_disk(install.machine, disk);
     }
 
     /// The script of a step has started, or has succeeded.
@@ -179,5 +182,6 @@ fn written(contents: DiskContents, bootenv: Option<&str>, at: Timestamp) -> Disk
         bootenv: bootenv.map(str::to_owned),
         since: Some(at),
         former_os: None,
+        has_static_addresses: false,
     }
 }

@@ -109,7 +109,7 @@ impl State {
 
     /// The claim whose params a machine has now. It has none while a `boot` step of another user's job has chosen its
     /// bootenv, or the holder's keys and hooks would get into the OS that runs the scripts of that job.
-    fn claim_with_params(&self, machine: &Machine) -> Option<&MachineClaim> {
+    pub(in crate::state) fn claim_with_params(&self, machine: &Machine) -> Option<&MachineClaim> {
         let claim = self.claim_of(machine.uuid)?;
         if self.pooled(machine.uuid)?.handover.is_some() {
             return None;

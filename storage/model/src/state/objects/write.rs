@@ -46,6 +46,24 @@ impl State {
         record.map_or_else(Revision::default, |record| record.revision)
     }
 
+    /// Writes an object that is not from a site file.
+    ///
+    /// Only such a write is refused for reserving the address of a node or a router. Files are also generated from
+    /// inventories, which list these hosts like all others, and one reservation must not hold up the rest (invariant 9).
+    pub(in crate::state) fn put_single_object(
+        &mut self,
+        context: Context<'_>,
+        object: &Object,
+        mode: PutMode,
+    ) -> Result<Effect, Rejection> {
+        if let Object::Reservation(reservation) = object
+            && self.supports(Feature::UnservedReservations)
+        {
+            reservation.check_address(self)?;
+        }
+        self.put_object(context, object, mode)
+    }
+
     pub(in crate::state) fn put_object(
         &mut self,
         context: Context<'_>,
@@ -145,6 +163,7 @@ impl State {
             object: object.clone(),
         };
         self.block_before_change(context, kind, &key, Some(&object));
+        self.note_network_author(context, &object);
         self.put(
             RowKey::Object(kind, key),
             Some(Row::Object(Box::new(record))),
@@ -238,6 +257,7 @@ impl State {
             self.unpack(context, key, None)?;
         }
         self.block_before_change(context, kind, key, None);
+        self.forget_network_author(&record.object);
         self.put(RowKey::Object(kind, key.to_owned()), None);
         self.leave_all_sets(kind, key);
         self.follow_change(context, Some(&record.object), kind, key)?;

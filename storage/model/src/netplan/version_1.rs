@@ -44,6 +44,11 @@ pub fn convert(settings: &Fields) -> Option<Fields> {
         let mut entry = entry.as_object()?.clone();
         let kind = match entry.remove("type")?.as_str()? {
             "physical" => "ethernets",
+            "infiniband" => {
+                // Netplan has no section for IPoIB. The mode marks the port, whatever it is called.
+                entry.entry("infiniband-mode").or_insert("datagram".into());
+                "ethernets"
+            }
             "bond" => "bonds",
             "bridge" => "bridges",
             "vlan" => "vlans",
@@ -268,14 +273,26 @@ mod tests {
     }
 
     #[test]
+    fn infiniband_is_an_ethernet_with_a_mode() {
+        let address = "80:00:02:08:fe:80:00:00:00:00:00:00:00:02:c9:03:00:31:78:f2";
+        let written = json!({"version": 1, "config": [
+            {"type": "infiniband", "name": "fabric", "subnets": [{"type": "dhcp"}]},
+            {"type": "infiniband", "name": "ib1", "mac_address": address}]});
+        let expected = json!({"version": 2, "ethernets": {
+            "fabric": {"match": {"name": "fabric"}, "infiniband-mode": "datagram", "dhcp4": true},
+            "ib1": {"match": {"macaddress": address}, "infiniband-mode": "datagram"}}});
+        assert_eq!(read(&written), expected);
+    }
+
+    #[test]
     fn what_has_no_counterpart_stays_for_the_schema_to_refuse() {
         let written = json!({"version": 1, "config": [
             {"type": "physical", "name": "eno1", "subnets": [{"type": "dhcp", "control": "manual"}]},
             {"type": "route", "destination": "203.0.113.0/24", "gateway": "198.51.100.1"},
-            {"type": "infiniband", "name": "ib0"}]});
+            {"type": "loopback", "name": "lo"}]});
         let read = read(&written);
         assert_eq!(read["ethernets"]["eno1"]["control"], "manual");
         assert_eq!(read["route"]["gateway"], "198.51.100.1");
-        assert_eq!(read["infiniband"]["name"], "ib0");
+        assert_eq!(read["loopback"]["name"], "lo");
     }
 }

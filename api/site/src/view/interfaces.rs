@@ -1,0 +1,80 @@
+//! The interfaces of a machine, and the conflicts of its static addresses in words.
+
+use muster_storage::State;
+use muster_storage::access::{Rights, Target};
+use muster_storage::model::Machine;
+use muster_storage::model::netplan::InterfaceKind;
+use muster_storage::state::{AddressConflict, AddressRival, AddressSource, MachineInterface};
+use muster_types::interfaces::{InterfaceAddress, MachineInterfaces, NetworkInterface};
+
+use crate::visible;
+
+/// The interfaces of a machine, for a user who may read all that they follow from.
+pub fn interfaces(rights: &Rights, state: &State, machine: &Machine) -> MachineInterfaces {
+    let (now, conflicts) = (state.time(), state.address_conflicts_of(machine));
+    let primary_address = state.primary_address(machine, now);
+    let interfaces = state.interfaces_of(machine, now);
+    MachineInterfaces {
+        machine: machine.name.clone(),
+        primary_address: primary_address.map(|address| address.to_string()),
+        interfaces: interfaces.iter().map(interface).collect(),
+        warnings: conflicts
+            .iter()
+            .map(|conflict| address_conflict(rights, conflict))
+            .collect(),
+    }
+}
+
+fn interface(found: &MachineInterface<'_>) -> NetworkInterface {
+    let interface_type = match found.kind {
+        InterfaceKind::Nic => "nic",
+        InterfaceKind::Bond => "bond",
+        InterfaceKind::Bridge => "bridge",
+        InterfaceKind::Vlan => "vlan",
+    };
+    let addresses = found.addresses.iter().map(|address| InterfaceAddress {
+        address: address.address.to_string(),
+        source: source_in_words(address.source).to_owned(),
+    });
+    NetworkInterface {
+        name: found.name.map(str::to_owned),
+        interface_type: interface_type.to_owned(),
+        mac: found.mac.map(|mac| mac.to_string()),
+        members: found.members.to_vec(),
+        addresses: addresses.collect(),
+    }
+}
+
+fn source_in_words(source: AddressSource) -> &'static str {
+    match source {
+        AddressSource::Static => "static",
+        AddressSource::Lease => "lease",
+        AddressSource::Reservation => "reservation",
+        AddressSource::External => "external",
+        AddressSource::Dhcp6 => "dhcp6",
+    }
+}
+
+/// A warning about a static address. It says whose the address is only to a user who may know.
+pub fn address_conflict(rights: &Rights, conflict: &AddressConflict<'_>) -> String {
+    let address = conflict.address;
+    let problem = match conflict.rival {
+        AddressRival::Pool => {
+            "is in a DHCP pool, so another client may get it; choose one outside the pools, or ask an administrator to reserve it"
+                .to_owned()
+        }
+        AddressRival::Machine(other) if rights.sees(&Target::machine(other)) => {
+            format!("is also that of machine `{}`; change one of them", other.name)
+        }
+        AddressRival::Site(fixed) if visible::site(rights) => format!("is {fixed}; choose another one"),
+        AddressRival::Reservation if visible::site(rights) => {
+            format!("is reserved for another client; choose another one, or run `muster reservations delete {address}`")
+        }
+        AddressRival::Client(mac) if visible::site(rights) => {
+            let client = mac.map_or("another client".to_owned(), |mac| mac.to_string());
+            format!("is leased to {client}, which keeps it; choose another one, or end that lease")
+        }
+        _ => "is in use by another host; choose another one".to_owned(),
+    };
+    format!("the static address {address} {problem}")
+}

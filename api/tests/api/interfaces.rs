@@ -1,0 +1,217 @@
+//! The interfaces of a machine, its primary address, and the conflicts of static addresses.
+
+use muster_storage::model::Status;
+use serde_json::{Value, json};
+
+use crate::common::rack::{column, mac, url};
+use crate::common::{Api, client};
+
+fn fixed(host: u8) -> Value {
+    json!({"ethernets": {"lan": {"addresses": [format!("10.77.0.{host}/24")]}}})
+}
+
+fn with_network(network: Value) -> Value {
+    json!({"params": {"network": network}})
+}
+
+async fn listed_address(api: &Api, machine: &str) -> String {
+    let condition = format!("name={machine}");
+    let query = [("where", condition.as_str()), ("fields", "address")];
+    let found = api.get(&url("search/machines", &query)).await;
+    column(&found.expect(200).json(), "address")
+}
+
+/// The warnings of a change of a machine.
+async fn warnings_of(api: &Api, machine: &str, change: Value) -> String {
+    let path = format!("/api/v1/machines/{machine}");
+    api.patch(&path, &change).await.expect(200).json()["warnings"].to_string()
+}
+
+fn is_leasable(api: &Api, host: u8) -> bool {
+    let (stranger, address) = (client("52:54:00:09:09:09"), [10, 77, 0, host].into());
+    api.cluster
+        .read(|state| state.would_bind(&stranger, address, state.time()))
+}
+
+#[tokio::test]
+async fn lists_and_templates_give_one_primary_address() {
+    let api = Api::with_machines(0).await;
+    let contents = "{{ machine.primary_address }} {{ machine.address }}";
+    let objects = json!([
+        {"kind": "machine", "name": "m1", "macs": [mac(1), mac(2)]},
+        {"kind": "reservation", "address": "10.77.0.50", "mac": mac(2)},
+        {"kind": "template", "name": "both", "contents": contents},
+    ]);
+    api.apply(&objects).await.expect(200);
+    api.lease(1, 91).await;
+    api.lease(2, 50).await;
+    assert_eq!(listed_address(&api, "m1").await, "10.77.0.50");
+    let rendered = api.get("/api/v1/machines/m1/render?template=both").await;
+    let rendered = rendered.expect(200).text;
+    assert!(rendered.contains("10.77.0.50 10.77.0.91"), "{rendered}");
+}
+
+#[tokio::test]
+async fn a_static_address_replaces_the_lease_once_an_install_sets_it() {
+    let api = Api::with_machines(1).await;
+    api.lease(1, 91).await;
+    api.change("m1", with_network(fixed(5))).await;
+    assert_eq!(listed_address(&api, "m1").await, "10.77.0.91");
+    api.install("m1").await;
+    api.finish_install("m1", Status::Done, "").await;
+    assert_eq!(listed_address(&api, "m1").await, "10.77.0.5");
+
+    let rescue = json!([{"kind": "bootenv", "name": "rescue", "kernel": "vmlinuz"}]);
+    api.apply(&rescue).await.expect(200);
+    api.change("m1", json!({"bootenv": "rescue"})).await;
+    assert_eq!(listed_address(&api, "m1").await, "10.77.0.91");
+}
+
+#[tokio::test]
+async fn a_lease_is_shown_on_the_bond_that_asks_for_it() {
+    let api = Api::with_machines(1).await;
+    let network = json!({
+        "ethernets": {"left": {"match": {"macaddress": mac(1)}}, "right": {"match": {"macaddress": mac(2)}}},
+        "bonds": {"bond0": {"interfaces": ["left", "right"], "dhcp4": true}},
+        "vlans": {"storage": {"id": 20, "link": "bond0", "addresses": ["10.1.0.5/24"]}},
+    });
+    let change = json!({"macs": [mac(1), mac(2), mac(3)], "params": {"network": network}});
+    api.change("m1", change).await;
+    api.lease(2, 92).await;
+    api.lease(3, 93).await;
+    let found = api.get("/api/v1/machines/m1/interfaces").await;
+    let found = found.expect(200).json();
+    assert_eq!(found["primary_address"], "10.77.0.92");
+    let interfaces = found["interfaces"].as_array().unwrap().iter();
+    let rows: Vec<String> = interfaces
+        .map(|interface| {
+            let addresses = column(&json!({"items": interface["addresses"]}), "address");
+            format!("{} {addresses}", interface["name"].as_str().unwrap_or("-"))
+        })
+        .collect();
+    let expected = [
+        "bond0 10.77.0.92",
+        "left ",
+        "right ",
+        "storage 10.1.0.5",
+        "- 10.77.0.93",
+    ];
+    assert_eq!(rows, expected);
+}
+
+#[tokio::test]
+async fn a_static_address_that_something_else_has_gets_a_warning() {
+    let api = Api::with_machines(3).await;
+    api.lease(3, 93).await;
+    assert!(
+        !warnings_of(&api, "m1", with_network(fixed(91)))
+            .await
+            .contains("static")
+    );
+    assert!(!is_leasable(&api, 91));
+    for (host, words) in [
+        (91, "also that of machine `m1`"),
+        (93, "is leased to 52:54:00:00:00:03"),
+    ] {
+        let warnings = warnings_of(&api, "m2", with_network(fixed(host))).await;
+        assert!(warnings.contains(words), "{warnings}");
+    }
+    let reservation = json!({"address": "10.77.0.91", "mac": mac(9)});
+    let answer = api.post("/api/v1/reservations", &reservation).await.text;
+    assert!(answer.contains("also that of machine `m1`"), "{answer}");
+
+    let profile = json!([{"kind": "profile", "name": "rack", "params": {"network": fixed(7)}}]);
+    api.apply(&profile).await.expect(200);
+    let change = json!({"profiles": ["rack"], "params": {"network": null}});
+    api.change("m1", change.clone()).await;
+    assert!(is_leasable(&api, 92));
+    let warnings = warnings_of(&api, "m2", change).await;
+    assert!(
+        warnings.contains("10.77.0.7 is also that of machine `m1`"),
+        "{warnings}"
+    );
+}
+
+#[tokio::test]
+async fn a_claim_reports_its_static_address_and_takes_none_from_others() {
+    let api = Api::with_machines(4).await;
+    let workflow =
+        json!([{"kind": "workflow", "name": "release", "steps": [{"approve": "Clean?"}]}]);
+    api.apply(&workflow).await.expect(200);
+    let offer = json!({"pool": "ci", "machines": ["m1", "m2", "m3"]});
+    api.post("/api/v1/pooled/offer", &offer).await.expect(200);
+    api.change("m4", with_network(fixed(4))).await;
+    for number in 1..=3 {
+        api.lease(number, 90 + number as u8).await;
+    }
+    for (holder, host, reported, words) in [
+        ("own", 5, "10.77.0.5", None),
+        ("taken", 4, "10.77.0.92", Some("10.77.0.4 is also that of")),
+        ("pooled", 100, "10.77.0.100", Some("is in a DHCP pool")),
+    ] {
+        let order = json!({"pool": "ci", "holder": holder, "bootenv": "deb", "params": {"network": fixed(host)}});
+        let claim = api.post("/api/v1/claims", &order).await.expect(200).json();
+        assert_eq!(claim["machines"][0]["address"], reported, "{claim}");
+        let warnings = claim["warnings"].to_string();
+        assert_eq!(
+            warnings.contains("static address"),
+            words.is_some(),
+            "{warnings}"
+        );
+        assert!(warnings.contains(words.unwrap_or_default()), "{warnings}");
+    }
+    assert!(is_leasable(&api, 100));
+}
+
+#[tokio::test]
+async fn the_static_addresses_of_a_team_block_no_pool_and_name_no_other_machine() {
+    let api = Api::with_machines(2).await;
+    let rules = json!([{"verbs": ["read", "write"], "kinds": ["machines"], "names": ["m1"]}]);
+    let team = api.robot("team", rules).await;
+    api.change("m2", with_network(fixed(4))).await;
+    let set = async |host| {
+        let change = with_network(fixed(host));
+        api.by(&team, "PATCH /machines/m1", change)
+            .await
+            .expect(200)
+            .text
+    };
+    let answer = set(4).await;
+    assert!(
+        answer.contains("in use by another host") && !answer.contains("m2"),
+        "{answer}"
+    );
+    assert_eq!(listed_address(&api, "m1").await, "-");
+
+    assert!(set(100).await.contains("is in a DHCP pool"));
+    api.change("m1", json!({"labels": {"seen": "yes"}})).await;
+    assert!(is_leasable(&api, 100));
+    api.change("m1", with_network(fixed(101))).await;
+    assert!(!is_leasable(&api, 101));
+}
+
+#[tokio::test]
+async fn the_change_of_a_mac_says_what_still_has_the_old_one() {
+    let api = Api::with_machines(1).await;
+    let reservation = json!([{"kind": "reservation", "address": "10.77.0.50", "mac": mac(1)}]);
+    api.apply(&reservation).await.expect(200);
+    let network = json!({"ethernets": {"lan": {"match": {"macaddress": mac(1)}, "dhcp4": true}}});
+    api.change("m1", with_network(network)).await;
+    api.lease(1, 50).await;
+    let answer = api
+        .patch("/api/v1/machines/m1", &json!({"macs": [mac(2)]}))
+        .await;
+    let answer = answer.expect(200).text;
+    for words in [
+        "muster reservations patch 10.77.0.50",
+        "`network` still has the MAC",
+    ] {
+        assert!(answer.contains(words), "{answer}");
+    }
+
+    let change = json!({"mac": mac(2)});
+    api.patch("/api/v1/reservations/10.77.0.50", &change)
+        .await
+        .expect(200);
+    api.lease(2, 50).await;
+}

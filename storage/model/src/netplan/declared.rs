@@ -1,0 +1,156 @@
+//! The interfaces that netplan settings declare, as far as DHCP and DNS need them.
+
+use std::collections::BTreeMap;
+use std::net::IpAddr;
+
+use ipnet::IpNet;
+use serde_json::Value;
+
+use super::{KINDS, prefixes, read};
+use crate::Mac;
+
+/// Settings with more values than this are not read, because `State::apply` reads them and some steps take quadratic
+/// time. A hypervisor with 200 VLANs and their bridges has about 2,500.
+const VALUES_MAX: usize = 4096;
+
+/// How many interfaces can stand on a NIC: a bond, a VLAN, a bridge and another VLAN.
+const LAYERS_MAX: usize = 4;
+
+/// What an interface is.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum InterfaceKind {
+    /// A port for Ethernet or InfiniBand.
+    Nic,
+    /// Several NICs that work as one.
+    Bond,
+    /// A bridge.
+    Bridge,
+    /// A VLAN.
+    Vlan,
+}
+
+/// An interface of the param `network`.
+#[derive(Clone, Debug)]
+pub struct DeclaredInterface {
+    /// What it is.
+    pub kind: InterfaceKind,
+    /// The names of the interfaces that it is built on.
+    pub members: Vec<String>,
+    /// The MAC by which a NIC is matched.
+    pub matched_mac: Option<Mac>,
+    /// The name by which a NIC is matched.
+    pub matched_name: Option<String>,
+    /// The MAC that the OS gives it.
+    pub assigned_mac: Option<Mac>,
+    /// Its static addresses, without those that only mean something on one host or link.
+    pub addresses: Vec<IpNet>,
+    /// Whether it asks for an IPv4 address.
+    pub uses_dhcp: bool,
+    /// Whether it has a static default route in the main table.
+    pub has_default_route: bool,
+}
+
+/// The interfaces of one value of the param `network`. It has none if the value is not understood.
+#[derive(Clone, Debug, Default)]
+pub struct DeclaredNetwork {
+    /// By their names.
+    pub interfaces: BTreeMap<String, DeclaredInterface>,
+}
+
+impl DeclaredNetwork {
+    /// Reads a value as it is stored.
+    pub fn of(written: &Value) -> Self {
+        let mut interfaces = BTreeMap::new();
+        if count_values(written) > VALUES_MAX {
+            return Self { interfaces };
+        }
+        let settings = read(written);
+        let kinds = [
+            InterfaceKind::Nic,
+            InterfaceKind::Bond,
+            InterfaceKind::Bridge,
+            InterfaceKind::Vlan,
+        ];
+        for (key, kind) in KINDS.into_iter().zip(kinds) {
+            for (name, fields) in settings[key].as_object().into_iter().flatten() {
+                interfaces.insert(name.clone(), DeclaredInterface::of(kind, fields));
+            }
+        }
+        Self { interfaces }
+    }
+
+    /// All static addresses.
+    pub fn addresses(&self) -> impl Iterator<Item = IpAddr> {
+        let interfaces = self.interfaces.values();
+        interfaces.flat_map(|interface| interface.addresses.iter().map(IpNet::addr))
+    }
+
+    /// Whether any interface asks for an IPv4 address.
+    pub fn uses_dhcp(&self) -> bool {
+        self.interfaces
+            .values()
+            .any(|interface| interface.uses_dhcp)
+    }
+
+    /// The NICs that an interface is built on, or the interface itself if it is one.
+    pub fn nics_below<'a>(&'a self, top: &'a DeclaredInterface) -> Vec<&'a DeclaredInterface> {
+        let mut nics = Vec::new();
+        let mut layer = vec![top];
+        for _ in 0..=LAYERS_MAX {
+            // The map takes each name once, so settings with circles cannot multiply the work.
+            let mut below = BTreeMap::new();
+            for interface in layer {
+                if interface.kind == InterfaceKind::Nic {
+                    nics.push(interface);
+                }
+                let members = interface.members.iter();
+                below.extend(members.filter_map(|name| self.interfaces.get_key_value(name)));
+            }
+            layer = below.into_values().collect();
+        }
+        nics
+    }
+}
+
+impl DeclaredInterface {
+    fn of(kind: InterfaceKind, fields: &Value) -> Self {
+        let mac = |value: &Value| Mac::in_octets(value.as_str()?);
+        let ports = fields["interfaces"].as_array().into_iter().flatten();
+        let members = ports.chain([&fields["link"]]).filter_map(Value::as_str);
+        let mut routes = fields["routes"].as_array().into_iter().flatten();
+        Self {
+            kind,
+            members: members.map(str::to_owned).collect(),
+            matched_mac: mac(&fields["match"]["macaddress"]),
+            matched_name: fields["match"]["name"].as_str().map(str::to_owned),
+            assigned_mac: mac(&fields["macaddress"]),
+            addresses: prefixes(fields.get("addresses"))
+                .filter(|prefix| is_reachable(prefix.addr()))
+                .collect(),
+            uses_dhcp: fields["dhcp4"] == true,
+            has_default_route: routes.any(is_default_route),
+        }
+    }
+}
+
+fn is_default_route(route: &Value) -> bool {
+    let is_to_all = matches!(route["to"].as_str(), Some("default" | "0.0.0.0/0" | "::/0"));
+    is_to_all && route.get("table").is_none()
+}
+
+fn is_reachable(address: IpAddr) -> bool {
+    let is_link_local = match address {
+        IpAddr::V4(address) => address.is_link_local(),
+        IpAddr::V6(address) => address.is_unicast_link_local(),
+    };
+    !(is_link_local || address.is_loopback() || address.is_unspecified() || address.is_multicast())
+}
+
+fn count_values(value: &Value) -> usize {
+    let inner: usize = match value {
+        Value::Array(items) => items.iter().map(count_values).sum(),
+        Value::Object(fields) => fields.values().map(count_values).sum(),
+        _ => 0,
+    };
+    inner + 1
+}

@@ -1,0 +1,81 @@
+//! Decides when a lease under another MAC or identifier still counts as that of the client who asks (invariant 1).
+
+use std::sync::Arc;
+
+use crate::command::DhcpClient;
+use crate::state::table::State;
+use crate::{ClientKey, Feature, Lease, Mac, Record, Reservation};
+
+impl State {
+    /// The leases of a client, also those that have ended, and then those of the other members of its bond.
+    pub(super) fn leases_with_bond<'a>(
+        &'a self,
+        key: &ClientKey,
+    ) -> impl Iterator<Item = &'a Arc<Record<Lease>>> + use<'a> {
+        let partners = match key {
+            ClientKey::Mac(mac) => self.bond_partners(*mac),
+            ClientKey::Id(_) => Vec::new(),
+        };
+        let partners = partners.into_iter().map(ClientKey::Mac);
+        self.leases_of(key)
+            .chain(partners.flat_map(|partner| self.leases_of(&partner)))
+    }
+
+    /// Whether a lease is one of [`State::leases_with_bond`].
+    pub(super) fn is_of_client_or_bond(&self, lease: &Lease, key: &ClientKey) -> bool {
+        match (key, &lease.client) {
+            _ if lease.client == *key => true,
+            (ClientKey::Mac(mac), ClientKey::Mac(other)) => self.are_bonded(*mac, *other),
+            _ => false,
+        }
+    }
+
+    pub(super) fn are_bonded(&self, mac: Mac, other: Mac) -> bool {
+        self.bond_partners(mac).contains(&other)
+    }
+
+    /// Whether a client has its reserved address already by this lease: under another identity, or on another NIC.
+    pub(super) fn may_take_over(&self, lease: &Lease, client: &DhcpClient) -> bool {
+        let nic = self.card_of(client.mac, client.client_id.as_ref());
+        self.is_same_card(lease, client)
+            || self.is_of_further_card(lease)
+            || nic.zip(lease.mac).is_some_and(|(asking, leasing)| {
+                self.are_bonded(asking, leasing) || self.replaces(asking, lease)
+            })
+    }
+
+    /// Whether a lease is of a NIC that the machine of the asking one had, and that no machine has any more.
+    fn replaces(&self, asking: Mac, lease: &Lease) -> bool {
+        let machine = self.machine_with_mac(asking);
+        self.supports(Feature::MachineInterfaces)
+            && machine.is_some_and(|machine| lease.machine == Some(machine.uuid))
+            && lease
+                .mac
+                .is_some_and(|former| self.machine_with_mac(former).is_none())
+    }
+
+    /// Whether a lease is of one of several cards that its address is reserved for. The site has said that these are
+    /// one client, which uses one of them at a time.
+    fn is_of_further_card(&self, lease: &Lease) -> bool {
+        let reservation = self.get::<Reservation>(&lease.address.to_string());
+        let Some(reservation) = reservation.filter(|it| !it.other_macs.is_empty()) else {
+            return false;
+        };
+        let machine = lease.mac.and_then(|mac| self.machine_with_mac(mac));
+        reservation.macs().any(|mac| Some(mac) == lease.mac)
+            || machine.is_some_and(|it| Some(it.uuid) == reservation.machine)
+            || reservation.client_id.is_some()
+                && reservation.client_id.as_ref() == lease.client_id.as_deref()
+    }
+
+    /// Whether a lease is that of this client's network card, perhaps under another identity.
+    pub(super) fn is_same_card(&self, lease: &Lease, client: &DhcpClient) -> bool {
+        let card = self.card_of(lease.mac, lease.client_id.as_deref());
+        let one_has_no_mac = lease.mac.is_none() || client.mac.is_none();
+        card.is_some() && card == self.card_of(client.mac, client.client_id.as_ref())
+            || self.supports(Feature::Infiniband)
+                && one_has_no_mac
+                && lease.client_id.is_some()
+                && lease.client_id.as_deref() == client.client_id.as_ref()
+    }
+}

@@ -1,0 +1,280 @@
+//! The addresses of a machine in one order, whose first is its primary address. Lists, DNS, claims and templates ask it.
+
+use std::net::{IpAddr, Ipv4Addr};
+
+use ipnet::IpNet;
+
+use crate::netplan::{DeclaredNetwork, InterfaceKind};
+use crate::state::dns::host_names::first_label;
+use crate::state::table::State;
+use crate::{Feature, LOCAL, Mac, Machine, Timestamp, Zone};
+
+/// Where a machine has an address from.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum AddressSource {
+    /// The param `network`.
+    Static,
+    /// A lease, which may be of a reserved address.
+    Lease,
+    /// A reservation that is not leased now.
+    Reservation,
+    /// Another DHCP server.
+    External,
+    /// DHCPv6.
+    Dhcp6,
+}
+
+/// An address of a machine.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct MachineAddress<'a> {
+    /// The address.
+    pub address: IpAddr,
+    /// Where it comes from.
+    pub source: AddressSource,
+    /// The NIC that has leased it, or that it is reserved for.
+    pub mac: Option<Mac>,
+    /// The interface of a static one.
+    pub interface: Option<&'a str>,
+    /// Whether the name of the machine stands for it in DNS.
+    pub is_named: bool,
+}
+
+impl MachineAddress<'_> {
+    fn dynamic(address: impl Into<IpAddr>, source: AddressSource, mac: Option<Mac>) -> Self {
+        Self {
+            address: address.into(),
+            source,
+            mac,
+            interface: None,
+            is_named: source != AddressSource::External,
+        }
+    }
+
+    /// The address, if it is one of IPv4.
+    pub fn ipv4(&self) -> Option<Ipv4Addr> {
+        match self.address {
+            IpAddr::V4(address) => Some(address),
+            IpAddr::V6(_) => None,
+        }
+    }
+}
+
+/// The static addresses of a machine, by their rank beside those from DHCP.
+#[derive(Default)]
+struct StaticAddresses<'a> {
+    before_dhcp: Vec<MachineAddress<'a>>,
+    after_dhcp: Vec<MachineAddress<'a>>,
+    /// Whether the OS asks for no IPv4 address, so that any lease is that of its firmware or its installer.
+    replaces_dhcp: bool,
+}
+
+impl State {
+    /// The address at which a machine is reached.
+    pub fn primary_address(&self, machine: &Machine, now: Timestamp) -> Option<IpAddr> {
+        Some(self.machine_addresses(machine, now).first()?.address)
+    }
+
+    /// The primary address, if the machine has one of IPv4.
+    pub fn address_of_machine(&self, machine: &Machine, now: Timestamp) -> Option<Ipv4Addr> {
+        self.machine_addresses(machine, now).first()?.ipv4()
+    }
+
+    /// The static addresses that count for a machine now.
+    pub fn static_addresses_of(&self, machine: &Machine, now: Timestamp) -> Vec<IpAddr> {
+        let addresses = self.machine_addresses(machine, now).into_iter();
+        addresses
+            .filter(|found| found.source == AddressSource::Static)
+            .map(|found| found.address)
+            .collect()
+    }
+
+    /// All addresses of a machine, the best one first, and IPv4 before IPv6.
+    pub fn machine_addresses<'a>(
+        &'a self,
+        machine: &'a Machine,
+        now: Timestamp,
+    ) -> Vec<MachineAddress<'a>> {
+        let mut dynamic = self.dhcp_addresses(machine, now);
+        let fixed = self.static_addresses(machine, &dynamic, now);
+        if fixed.replaces_dhcp {
+            dynamic.iter_mut().for_each(|found| found.is_named = false);
+        }
+        let from_dhcp6 = self.addresses6_of(machine).into_iter().map(|address| {
+            MachineAddress::dynamic(address, AddressSource::Dhcp6, self.nic_at6(address))
+        });
+        let ranked = fixed.before_dhcp.into_iter().chain(dynamic);
+        let mut all: Vec<MachineAddress<'_>> = Vec::new();
+        for found in ranked.chain(fixed.after_dhcp).chain(from_dhcp6) {
+            if all.iter().all(|known| known.address != found.address) {
+                all.push(found);
+            }
+        }
+        all.sort_by_key(|found| found.address.is_ipv6());
+        all
+    }
+
+    /// Those that are reserved and leased, the other leased ones in the order of the NICs, the other reserved ones, and
+    /// those from another DHCP server. One that DNS gives comes first.
+    fn dhcp_addresses(&self, machine: &Machine, now: Timestamp) -> Vec<MachineAddress<'_>> {
+        let external: Vec<_> = self
+            .external_leases(machine)
+            .map(|lease| {
+                MachineAddress::dynamic(lease.address, AddressSource::External, Some(lease.mac))
+            })
+            .collect();
+        let mut leases: Vec<_> = self
+            .leases_on_cards(machine)
+            .filter(|lease| lease.expires_at > now && !self.has_left(lease))
+            .filter(|lease| external.is_empty() || !self.is_proxied(lease.address))
+            .collect();
+        leases.sort_by_key(|lease| !self.is_reserved(lease.address));
+        let leased = leases
+            .iter()
+            .map(|lease| MachineAddress::dynamic(lease.address, AddressSource::Lease, lease.mac));
+        let reserved = self.kept_for(machine).map(|address| {
+            let mac = self.reservation_at(address).and_then(|kept| kept.mac);
+            MachineAddress::dynamic(address, AddressSource::Reservation, mac)
+        });
+        let mut addresses: Vec<_> = leased.chain(reserved).collect();
+        if addresses.len() > 1 {
+            self.rank_by_names(machine, &mut addresses);
+        }
+        addresses.extend(external);
+        addresses
+    }
+
+    /// The name of a machine leaves out the addresses that have names of their own, unless it has no others.
+    fn rank_by_names(&self, machine: &Machine, addresses: &mut [MachineAddress<'_>]) {
+        let has_other_name = |found: &MachineAddress<'_>| {
+            let reservation = found
+                .ipv4()
+                .and_then(|address| self.reservation_at(address));
+            let name = reservation.and_then(|reservation| reservation.name.as_deref());
+            name.is_some_and(|name| {
+                !first_label(name).eq_ignore_ascii_case(first_label(&machine.name))
+            })
+        };
+        if !addresses.iter().all(has_other_name) {
+            for found in addresses.iter_mut() {
+                found.is_named = !has_other_name(found);
+            }
+        }
+        let is_served = |address: Ipv4Addr| {
+            let subnet = self.subnet_with(&[address], address);
+            subnet.is_some_and(|subnet| self.all::<Zone>().any(|zone| zone.covers(subnet)))
+        };
+        addresses.sort_by_key(|found| (!found.is_named, !found.ipv4().is_some_and(is_served)));
+    }
+
+    /// Muster knows that an OS has the param's addresses only if it has installed it with some. For any other OS the
+    /// param may be meant for the next install, so there a lease in the same network wins.
+    fn static_addresses<'a>(
+        &'a self,
+        machine: &Machine,
+        dynamic: &[MachineAddress<'_>],
+        now: Timestamp,
+    ) -> StaticAddresses<'a> {
+        let mut found = StaticAddresses::default();
+        let is_installing = self.active_install(machine.uuid).is_some();
+        let network = self.network_of(machine);
+        let Some((source, network)) = network.filter(|_| is_installing || machine.bootenv == LOCAL)
+        else {
+            return found;
+        };
+        let is_certain = is_installing || self.lifecycle(machine.uuid).disk.has_static_addresses;
+        let is_of_tenant = self.networks.is_of_tenant(source);
+        let has_lease_in = |prefix: IpNet| {
+            dynamic.iter().any(|other| {
+                other.source != AddressSource::Reservation && prefix.contains(&other.address)
+            })
+        };
+        let uses_dhcp = network.uses_dhcp();
+        for (name, prefix, has_default_route) in self.ranked_prefixes(machine, network) {
+            let address = prefix.addr();
+            if (!is_certain && has_lease_in(prefix))
+                || (is_of_tenant && self.is_owned_by_other(machine, address, now))
+            {
+                continue;
+            }
+            let leads = is_certain && (has_default_route || !uses_dhcp);
+            let is_first = found.before_dhcp.is_empty() && found.after_dhcp.is_empty();
+            let is_primary = is_first && (leads || dynamic.is_empty());
+            found.replaces_dhcp |= leads && !uses_dhcp && address.is_ipv4();
+            let ranked = match leads {
+                true => &mut found.before_dhcp,
+                false => &mut found.after_dhcp,
+            };
+            ranked.push(MachineAddress {
+                address,
+                source: AddressSource::Static,
+                mac: None,
+                interface: Some(name),
+                // Clients may not reach a network that the site has not declared.
+                is_named: self.is_in_subnet(address) || (is_primary && !is_of_tenant),
+            });
+        }
+        found
+    }
+
+    /// Each static address with its interface, and whether that has the default route. Those of IPv4 come first, then
+    /// those with the default route, then the order is that of the machine's MACs.
+    fn ranked_prefixes<'a>(
+        &self,
+        machine: &Machine,
+        network: &'a DeclaredNetwork,
+    ) -> Vec<(&'a str, IpNet, bool)> {
+        let interfaces = network.interfaces.iter();
+        let mut interfaces: Vec<_> = interfaces
+            .filter(|(_, interface)| !interface.addresses.is_empty())
+            .collect();
+        interfaces.sort_by_cached_key(|(_, interface)| {
+            let macs = self.own_macs_of(machine, network, interface);
+            let position = machine.macs.iter().position(|mac| macs.contains(mac));
+            let is_tagged = interface.kind == InterfaceKind::Vlan;
+            let position = position.unwrap_or(usize::MAX);
+            (!interface.has_default_route, position, is_tagged)
+        });
+        let mut prefixes = Vec::new();
+        for (name, interface) in interfaces {
+            let own = interface.addresses.iter();
+            prefixes
+                .extend(own.map(|prefix| (name.as_str(), *prefix, interface.has_default_route)));
+        }
+        prefixes.sort_by_key(|(_, prefix, _)| prefix.addr().is_ipv6());
+        prefixes
+    }
+
+    fn is_in_subnet(&self, address: IpAddr) -> bool {
+        match address {
+            IpAddr::V4(address) => self.subnet_with(&[address], address).is_some(),
+            IpAddr::V6(address) => self.subnet6_with(address).is_some(),
+        }
+    }
+
+    /// The machine whose name belongs to an address that an operator has given it, and that nothing else has.
+    pub(in crate::state) fn machine_at_static(
+        &self,
+        address: IpAddr,
+        now: Timestamp,
+    ) -> Option<&Machine> {
+        let sources = self.networks.sources_of(address);
+        let machine = sources
+            .filter(|source| !self.networks.is_of_tenant(source))
+            .find_map(|source| self.machines_of_network(source).next())?;
+        let is_named = |found: &MachineAddress<'_>| found.address == address && found.is_named;
+        (self.machine_addresses(machine, now).iter().any(is_named)
+            && self.dynamic_rival(Some(machine), address, now).is_none())
+        .then_some(machine)
+    }
+
+    /// Whether an install gives this machine a static address.
+    pub(in crate::state) fn installs_static_addresses(&self, machine: &Machine) -> bool {
+        self.network_of(machine)
+            .is_some_and(|(_, network)| network.addresses().next().is_some())
+    }
+
+    /// Whether an address is kept from new clients, because an operator has given it to a machine.
+    pub(in crate::state) fn is_static_address(&self, address: Ipv4Addr) -> bool {
+        self.supports(Feature::MachineInterfaces) && self.networks.is_assigned(address.into())
+    }
+}
