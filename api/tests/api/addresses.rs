@@ -21,29 +21,32 @@ fn reservation(address: &str, last: u8) -> Value {
 }
 
 #[tokio::test]
-async fn what_the_site_uses_is_not_reserved() {
+async fn only_an_apply_stores_a_reservation_of_what_the_site_uses() {
     let api = Api::new().await;
     let with_router =
         subnet(&json!({"routers": ["10.77.0.1"], "options": {"Router": "10.77.0.2"}}));
     let path = |address: &str| format!("/api/v1/reservations/{address}");
     for address in ["10.77.0.0", "10.77.0.1", "10.77.0.2", "10.77.0.255"] {
         let wanted = reservation(address, 1);
-        let bundle = json!([wanted, with_router]);
-        let (_, detail) = api.apply(&bundle).await.problem(422);
-        assert!(detail.contains("reserve another one"), "{detail}");
-        // Written before the subnet it is taken. Then people are told, and it can be written again as it is.
-        api.apply(&json!([wanted])).await.expect(200);
-        api.apply(&json!([with_router])).await.expect(200);
-        let answer = api.apply(&json!([wanted])).await.expect(200).json();
-        let told = answer["warnings"].to_string();
-        assert!(told.contains("no client gets it"), "{told}");
+        // People are told each time, and it can be written again as it is.
+        for bundle in [
+            json!([wanted, with_router]),
+            json!([reservation(address, 3)]),
+            json!([wanted]),
+            json!([wanted]),
+        ] {
+            let answer = api.apply(&bundle).await.expect(200).json();
+            let told = answer["warnings"].to_string();
+            assert!(told.contains("no client gets it"), "{told}");
+        }
         let read = api.get(&path(address)).await.expect(200).json();
         assert_eq!(read["available"], false, "{read:#}");
         api.put(&path(address), &wanted).await.expect(200);
         let other = json!({"mac": "52:54:00:00:00:02"});
         api.patch(&path(address), &other).await.problem(422);
         api.delete(&path(address)).await;
-        api.post("/api/v1/reservations", &wanted).await.problem(422);
+        let (_, detail) = api.post("/api/v1/reservations", &wanted).await.problem(422);
+        assert!(detail.contains("reserve another one"), "{detail}");
         api.put(&path(address), &wanted).await.problem(422);
         api.delete("/api/v1/subnets/lab").await;
     }

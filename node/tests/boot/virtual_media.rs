@@ -58,6 +58,10 @@ async fn a_reserved_address_is_tried_before_dhcp() {
     ] {
         assert!(before_dhcp.contains(setting), "{setting}");
     }
+    // No machine takes the address of a router.
+    site.apply(r#"{"subnet": {"name": "far", "cidr": "192.0.2.0/25", "routers": ["192.0.2.50"]}}"#)
+        .await;
+    assert!(!site.get(&path()).await.ok_text().contains("192.0.2.50"));
 }
 
 #[tokio::test]

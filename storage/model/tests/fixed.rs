@@ -199,6 +199,38 @@ fn reservations_for_what_the_site_uses_itself() {
     assert_eq!(world.bind(&client(21), ip(101)), foreign(ip(101)));
 }
 
+#[test]
+fn from_schema_8_an_apply_stores_a_reservation_that_is_not_served() {
+    let mut world = site();
+    raise(&mut world);
+    let apply = |address| Command::Apply {
+        object: Object::Reservation(Reservation {
+            mac: Some(mac_of(9)),
+            ..owner(address)
+        }),
+        read: Default::default(),
+        digested_by: 1,
+        fields: Default::default(),
+        bootenv: None,
+        file: None,
+        set: Default::default(),
+    };
+    let of_router_and_node = [ip(100), ip(106)];
+    world.apply(Command::RaiseSchema { to: 7 }).result.unwrap();
+    for address in of_router_and_node {
+        let refused = world.apply(apply(address)).result.unwrap_err().to_string();
+        assert!(refused.contains("reserve another one"), "{refused}");
+    }
+    world.apply(Command::RaiseSchema { to: 8 }).result.unwrap();
+    for address in of_router_and_node {
+        let refused = world.reserve(address, 9).result.unwrap_err().to_string();
+        assert!(refused.contains("reserve another one"), "{refused}");
+        world.apply(apply(address)).result.unwrap();
+        assert_eq!(world.bind(&client(9), address), foreign(address));
+        assert_eq!(world.offer(&client(9)).unwrap().0, ip(107));
+    }
+}
+
 /// Servers mostly stand in a network of their own, which has a pool as well.
 #[test]
 fn servers_that_other_subnets_name_keep_their_addresses() {

@@ -53,6 +53,7 @@ fn setups<'a>(state: &'a State, machine: &Machine) -> Vec<NicSetup<'a>> {
         for &address in &addresses {
             if let Some(reservation) = state.get::<Reservation>(&address.to_string())
                 && (reservation.mac.is_none() || reservation.macs().any(|named| named == mac))
+                && state.withheld_from(reservation).is_none()
                 && let Some(subnet) = state.subnet_with(&[address], address)
             {
                 let reserved = Some((address, subnet));

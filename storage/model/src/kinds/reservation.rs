@@ -7,7 +7,7 @@ use uuid::Uuid;
 
 use super::{HelpGroup, Kind, ObjectKind, Reference};
 use crate::command::Rejection;
-use crate::compat::kept_by_put;
+use crate::compat::{Feature, kept_by_put};
 use crate::rules::{check_name, invalid, is_host_name};
 use crate::state::State;
 use crate::values::{Class, Mac, Octets, TextOctets, address};
@@ -118,6 +118,26 @@ impl Reservation {
             || !self.classes.is_empty()
     }
 
+    /// Refuses an address that its client would not get, such as that of a node or a router. What is stored may be
+    /// written again.
+    pub(crate) fn check_address(&self, state: &State) -> Result<(), Rejection> {
+        let key = self.key();
+        let is_stored = state.get::<Self>(&key).is_some_and(|stored| {
+            let described = Self {
+                description: self.description.clone(),
+                ..stored.clone()
+            };
+            *self == described
+        });
+        match state.withheld_from(self) {
+            Some(fixed) if !is_stored => {
+                let problem = format!("{key} is {fixed}; reserve another one");
+                Err(invalid("address", &problem))
+            }
+            _ => Ok(()),
+        }
+    }
+
     /// The reasons not to write its further MACs, its boot file, its groups and its classes.
     fn against_settings(&self) -> Vec<Rejection> {
         let mut found = Class::against_all("classes", &self.classes);
@@ -226,24 +246,11 @@ impl Kind for Reservation {
         if !found.is_empty() {
             return found;
         }
-        // What was written before there was this rule may be written again. It has no effect.
-        let key = self.key();
-        let known = state.get::<Self>(&key);
-        let is_known = known.is_some_and(|known| {
-            let description = self.description.clone();
-            let known = known.clone();
-            *self
-                == Self {
-                    description,
-                    ..known
-                }
-        });
-        let fixed = state.withheld_from(self).filter(|_| !is_known);
-        let problem = fixed.map(|fixed| format!("{key} is {fixed}; reserve another one"));
-        problem
-            .map(|problem| invalid("address", &problem))
-            .into_iter()
-            .collect()
+        // A `Put` asks this by itself then, so that an apply can store the reservation.
+        if state.supports(Feature::UnservedReservations) {
+            return Vec::new();
+        }
+        self.check_address(state).err().into_iter().collect()
     }
 
     fn problems(&self, state: &State) -> Vec<String> {

@@ -98,7 +98,7 @@ impl State {
         match command {
             Command::Found(founding) => self.found(context, founding),
             Command::Refound(refounding) => self.refound(context, refounding),
-            Command::Put { object, mode } => self.put_object(context, object, *mode),
+            Command::Put { object, mode } => self.put_single_object(context, object, *mode),
             Command::Apply {
                 object,
                 read,
