@@ -7,10 +7,10 @@
 mod devices;
 mod inventory;
 mod last_import;
+mod networks;
+mod nics;
 mod reservations;
 mod subnets;
-#[cfg(test)]
-mod tests;
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -20,9 +20,13 @@ use muster_model::{Object, SubnetMode};
 use crate::report::{Kind, Place, Report};
 use crate::site::Site;
 use crate::{Error, Imported, Source};
-pub use inventory::{Address, Device, Interface, Inventory, Listed, Prefix, Range};
+pub use inventory::{Address, Device, Interface, Inventory, Listed, Prefix, Range, Vlan};
 use last_import::LastImport;
-use subnets::Networks;
+use networks::Networks;
+use subnets::Subnets;
+
+/// How often an import is translated at most, until it is stable. Most take one round, or two if NetBox has changed.
+const ROUNDS_MAX: usize = 5;
 
 /// How an inventory is translated.
 #[derive(Clone, Copy, Debug)]
@@ -31,38 +35,55 @@ pub struct Translation {
     pub mode: SubnetMode,
     /// Whether the prefixes, ranges or addresses may all be gone since the last import.
     pub allow_empty: bool,
+    /// Whether unassigned addresses with the status DHCP become pools.
+    pub dhcp_addresses: bool,
 }
 
 /// Translates an inventory. `dir` has the files of the last import, if there was one.
 pub fn import(inventory: &Inventory, dir: &Path, how: Translation) -> Result<Imported, Error> {
-    let last = LastImport::read(dir)?;
+    let mut last = LastImport::read(dir)?;
     inventory.check_complete()?;
     if !how.allow_empty {
-        last.check_nothing_emptied(inventory)?;
+        last.check_nothing_emptied(inventory, how)?;
     }
+    // Some choices follow the last import. They are settled now, so that the next import of the same lists changes nothing.
+    let mut imported = translate(inventory, &last, how);
+    for _ in 1..ROUNDS_MAX {
+        let next = LastImport::of(imported.objects.iter().cloned());
+        if next == last {
+            break;
+        }
+        last = next;
+        imported = translate(inventory, &last, how);
+    }
+    Ok(imported)
+}
 
+fn translate(inventory: &Inventory, last: &LastImport, how: Translation) -> Imported {
     let mut site = Site::new(Source::Netbox.name());
     let mut report = Report::default();
-    let networks = Networks::choose(inventory, &last, &mut report);
-    let hosts = devices::write(inventory, &last, &mut site, &mut report);
-    let reservations = reservations::of(&hosts, &networks, &last, &mut report);
+    let networks = Networks::choose(inventory, last, &mut report);
+    let hosts = devices::write(inventory, last, &mut site, &mut report);
+    let reservations = reservations::of(&hosts, &networks, last, &mut report);
     let reserved = reservations.keys().copied().collect();
-    networks.write(inventory, &reserved, how.mode, &mut site, &mut report);
+    let subnets = Subnets::new(inventory, &networks, &hosts, &reserved, how, &mut report);
+    subnets.write(&mut site, &mut report);
     for (reservation, place) in reservations.into_values() {
         site.add(Object::Reservation(reservation), &place, &mut report);
     }
 
-    let text = "The import does not read virtual machines, VLANs, DNS names, custom fields and config contexts.";
+    let text =
+        "The import does not read virtual machines, DNS names, custom fields and config contexts.";
     let whole = Place::new(Device::PATH, 1);
     report.note(Kind::NoEffect, &[], &whole, "all objects", text);
-    Ok(Imported {
+    Imported {
         source: Source::Netbox,
         read: vec![inventory.url.clone()],
         secure: site.secure_params().clone(),
         objects: site.finish(),
         findings: report.finish(),
         modes: BTreeMap::new(),
-    })
+    }
 }
 
 /// The report names an object by its list and its id, as in `dcim/devices:12`.

@@ -16,13 +16,19 @@ pub static HASH: LazyLock<Option<Regex>> = LazyLock::new(|| {
     Regex::new(r"\$(1|5|6|7|y|gy|2[abxy])\$[A-Za-z0-9./=$]*\$[A-Za-z0-9./]{20,}|grub\.pbkdf2\.sha512\.[0-9A-Fa-f.]+").ok()
 });
 
+/// The params that Muster's own content declares.
+static DECLARED: LazyLock<BTreeSet<String>> = LazyLock::new(|| {
+    let catalog = Catalog::built_in().ok();
+    let packs = catalog.iter().flat_map(Catalog::iter);
+    let params = packs.flat_map(|pack| &pack.declares);
+    params.map(|param| param.name.clone()).collect()
+});
+
 pub struct Site {
     /// The name of the source, as on the command line.
     source: String,
     checked: DryRunState,
     objects: Vec<Object>,
-    /// The params that Muster's own content declares.
-    declared: BTreeSet<String>,
     secure: BTreeSet<String>,
     /// Only what differs from the default is written.
     pub settings: Settings,
@@ -32,16 +38,10 @@ pub struct Site {
 
 impl Site {
     pub fn new(source: String) -> Self {
-        let catalog = Catalog::built_in().ok();
-        let declared = catalog
-            .iter()
-            .flat_map(Catalog::iter)
-            .flat_map(|it| &it.declares);
         Self {
             source,
             checked: State::default().dry_run(),
             objects: Vec::new(),
-            declared: declared.map(|it| it.name.clone()).collect(),
             secure: BTreeSet::new(),
             settings: Settings::default(),
             modes: BTreeMap::new(),
@@ -105,7 +105,7 @@ impl Site {
     /// The name of a param for a variable of the source. It is none that Muster's own content gives a meaning.
     pub fn param_name(&self, variable: &str) -> String {
         let name = Vec::from_iter(variable.split('/').map(plain_name)).join("/");
-        if self.declared.contains(&name) {
+        if DECLARED.contains(&name) {
             format!("{}_{name}", self.source)
         } else {
             name

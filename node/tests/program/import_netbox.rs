@@ -19,14 +19,16 @@ const PAGE: usize = 2;
 /// Changes the page that begins after the second device: it gets the page, and returns the status and the body.
 type Fault = fn(Value) -> (&'static str, String);
 
-/// Lists devices with one interface each, and nothing else.
+/// The objects that a request chooses, in the order of their ids.
+type Lists = fn(&Url) -> Vec<Value>;
+
 struct Server {
     url: String,
     fault: Arc<Mutex<Option<Fault>>>,
 }
 
 impl Server {
-    fn start() -> Self {
+    fn start(lists: Lists) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let server = Self {
             url: format!("http://{}", listener.local_addr().unwrap()),
@@ -37,7 +39,7 @@ impl Server {
             for mut stream in listener.incoming().flatten() {
                 let lines = BufReader::new(&stream).lines().map_while(Result::ok);
                 let head: Vec<String> = lines.take_while(|line| !line.is_empty()).collect();
-                let (status, body) = answer(&head, *fault.lock().unwrap());
+                let (status, body) = answer(&head, lists, *fault.lock().unwrap());
                 let length = body.len();
                 let head = format!(
                     "connection: close\r\nlocation: /login/?next=x\r\ncontent-length: {length}"
@@ -49,7 +51,7 @@ impl Server {
     }
 }
 
-fn answer(head: &[String], fault: Option<Fault>) -> (&'static str, String) {
+fn answer(head: &[String], lists: Lists, fault: Option<Fault>) -> (&'static str, String) {
     if !head.contains(&format!("authorization: Bearer {TOKEN}")) {
         let body = json!({"detail": "Authentication credentials were not provided."});
         return ("403 Forbidden", body.to_string());
@@ -58,16 +60,52 @@ fn answer(head: &[String], fault: Option<Fault>) -> (&'static str, String) {
     let url = Url::parse(&format!("http://netbox{path}")).unwrap();
     let after = url.query_pairs().find(|(name, _)| name == "id__gt");
     let after: usize = after.unwrap().1.parse().unwrap();
-    let ids = after + 1..=DEVICES;
-    let all: Vec<Value> = match url.path() {
-        "/api/dcim/devices/" => ids.map(device).collect(),
-        "/api/dcim/interfaces/" => ids.map(interface).collect(),
-        _ => Vec::new(),
-    };
+    let mut all = lists(&url);
+    all.retain(|object| object["id"].as_u64() > Some(after as u64));
     let page = json!({"count": all.len(), "results": all[..all.len().min(PAGE)]});
     match fault.filter(|_| after == PAGE) {
         Some(fault) => fault(page),
         None => ("200 OK", page.to_string()),
+    }
+}
+
+/// Devices with one interface each, and nothing else.
+fn bare_devices(url: &Url) -> Vec<Value> {
+    match url.path() {
+        "/api/dcim/devices/" => (1..=DEVICES).map(device).collect(),
+        "/api/dcim/interfaces/" => (1..=DEVICES).map(interface).collect(),
+        _ => Vec::new(),
+    }
+}
+
+/// The device `m1` has the address of the node, and `m2` is the router. The prefix has its site only through its VLAN.
+fn site_with_node_and_router(url: &Url) -> Vec<Value> {
+    let asks = |name: &str, value: &str| {
+        url.query_pairs()
+            .any(|pair| pair == (name.into(), value.into()))
+    };
+    let address = |id: usize| {
+        let tags = if id == 2 {
+            json!([{"slug": "gateway"}])
+        } else {
+            json!([])
+        };
+        let mut address = json!({"id": id, "address": format!("127.0.0.{id}/24"), "status": {"value": "dhcp"}, "tags": tags});
+        if id <= DEVICES {
+            address["assigned_object_type"] = "dcim.interface".into();
+            address["assigned_object_id"] = id.into();
+        }
+        address
+    };
+    match url.path() {
+        "/api/ipam/vlans/" if asks("site", "fra") => vec![json!({"id": 7})],
+        "/api/ipam/prefixes/" if asks("site_id", "null") => vec![json!({
+            "id": 1, "prefix": "127.0.0.0/24", "vlan": {"id": 7}, "status": {"value": "active"}, "description": "",
+        })],
+        "/api/ipam/ip-addresses/" if asks("parent", "127.0.0.0/24") => {
+            (1..=9).map(address).collect()
+        }
+        _ => bare_devices(url),
     }
 }
 
@@ -87,7 +125,7 @@ fn interface(id: usize) -> Value {
 
 #[test]
 fn a_page_that_fails_leaves_the_files_of_the_last_import() {
-    let (user, server) = (Workstation::new(), Server::start());
+    let (user, server) = (Workstation::new(), Server::start(bare_devices));
     let import = format!(
         "NETBOX_TOKEN={TOKEN} import netbox {}/api/ --out out",
         server.url
@@ -143,8 +181,42 @@ fn a_page_that_fails_leaves_the_files_of_the_last_import() {
 }
 
 #[test]
+fn a_site_whose_node_and_router_are_devices_stays_in_step() {
+    let (user, server) = (Workstation::new(), Server::start(site_with_node_and_router));
+    let _site = user.site("a");
+    let import = format!(
+        "NETBOX_TOKEN={TOKEN} import netbox {} --site fra --out out",
+        server.url
+    );
+    let apply = "--data-dir a apply -f out --set netbox --prune";
+    user.check(&import, 0, "(machines: 5)");
+    let report = fs::read_to_string(user.path("out/REPORT.md")).unwrap();
+    assert!(
+        report.contains("ipam/prefixes:1: `127.0.0.0/24`"),
+        "{report}"
+    );
+    user.done(apply);
+
+    let import = format!("{import} --vlan-prefixes --dhcp-addresses");
+    user.check(&import, 0, "machines: 5, reservations: 4, subnets: 1");
+    user.check(
+        apply,
+        0,
+        "127.0.0.1 is the address of node `n1`, and no client gets it",
+    );
+    user.check(
+        "--data-dir a subnets get 127.0.0.0-24",
+        0,
+        "127.0.0.6-127.0.0.9",
+    );
+    user.done(&import);
+    user.done("--data-dir a diff -f out --set netbox --prune");
+    user.done(apply);
+}
+
+#[test]
 fn netbox_gets_its_own_token_and_never_that_of_muster() {
-    let (user, server) = (Workstation::new(), Server::start());
+    let (user, server) = (Workstation::new(), Server::start(bare_devices));
     let import = format!("import netbox {} --out out", server.url);
     user.check(&format!("MUSTER_TOKEN={TOKEN} {import}"), 1, "NETBOX_TOKEN");
     fs::write(user.path("token"), format!("\u{feff}Bearer {TOKEN}\r\n")).unwrap();
@@ -159,6 +231,7 @@ fn flags_that_do_not_fit_are_refused() {
         ("netbox http://ann:pw@127.0.0.1:1", "without a password"),
         ("netbox http://127.0.0.1:1 --site=", "it is empty"),
         ("netbox http://127.0.0.1:1 --offline", "not for NetBox"),
+        ("netbox http://127.0.0.1:1 --vlan-prefixes", "--site"),
         ("isc dhcpd.conf --tag x", "only for `muster import netbox`"),
     ] {
         user.check(&format!("import {arguments} --out out"), 2, expected);

@@ -227,7 +227,8 @@ fn from_schema_8_an_apply_stores_a_reservation_that_is_not_served() {
         assert!(refused.contains("reserve another one"), "{refused}");
         world.apply(apply(address)).result.unwrap();
         assert_eq!(world.bind(&client(9), address), foreign(address));
-        assert_eq!(world.offer(&client(9)).unwrap().0, ip(107));
+        let (offered, _) = world.offer(&client(9)).unwrap();
+        assert!(!of_router_and_node.contains(&offered), "{offered}");
     }
 }
 

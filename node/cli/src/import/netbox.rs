@@ -15,6 +15,9 @@ use api::{Filter, NetBox};
 /// The variable with the token, as NetBox's other clients name it.
 const TOKEN_VARIABLE: &str = "NETBOX_TOKEN";
 
+/// The value by which a filter of NetBox chooses the objects that lack a field.
+const NO_VALUE: &str = "null";
+
 /// What only `import netbox` takes.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Args)]
 pub struct NetBoxOptions {
@@ -30,6 +33,13 @@ pub struct NetBoxOptions {
     /// With netbox: make pools only of the IP ranges with this role. Repeat it for more roles.
     #[arg(long, value_name = "SLUG", value_delimiter = ',', value_parser = slug)]
     range_role: Vec<String>,
+    /// With netbox: also make pools of the unassigned IP addresses that have the status DHCP.
+    #[arg(long)]
+    dhcp_addresses: bool,
+    /// With netbox and --site: also read the prefixes that have no site, if their VLAN has that site. The token must be
+    /// allowed to view VLANs.
+    #[arg(long, requires = "site")]
+    vlan_prefixes: bool,
     /// With netbox: give this mode to all subnets [default: off].
     #[arg(long, value_name = "MODE")]
     mode: Option<Mode>,
@@ -74,6 +84,7 @@ impl NetBoxOptions {
         let how = Translation {
             mode,
             allow_empty: self.allow_empty,
+            dhcp_addresses: self.dhcp_addresses,
         };
         Ok(netbox::import(&self.read(&server).await?, dir, how)?)
     }
@@ -89,20 +100,32 @@ impl NetBoxOptions {
         let sites = filters("site", &self.site);
         let tags = filters("tag", &self.tag);
         let of_devices = [&*sites, &*tags, &*filters("role", &self.role)].concat();
-        let of_prefixes = [&*sites, &*tags].concat();
         let of_ranges = [&*tags, &*filters("role", &self.range_role)].concat();
 
-        let devices: Vec<Device> = server.list(&of_devices).await?;
-        let prefixes: Vec<Prefix> = server.list(&of_prefixes).await?;
-        let by_device = filters("device_id", devices.iter().map(Device::id));
-        let by_prefix = filters("parent", prefixes.iter().filter_map(Prefix::network));
-        Ok(Inventory {
+        let mut inventory = Inventory {
             url: server.url().to_owned(),
+            devices: server.list(&of_devices).await?,
+            prefixes: server.list(&[&*sites, &*tags].concat()).await?,
+            ..Inventory::default()
+        };
+        if !sites.is_empty() {
+            let without_site = [&*filters("site_id", [NO_VALUE]), &*tags].concat();
+            let vlans = match self.vlan_prefixes {
+                true => server.list(&sites).await?,
+                false => Vec::new(),
+            };
+            inventory.add_prefixes_without_site(server.list(&without_site).await?, &vlans);
+        }
+        let by_device = filters("device_id", inventory.devices.iter().map(Device::id));
+        let by_prefix = filters(
+            "parent",
+            inventory.prefixes.iter().filter_map(Prefix::network),
+        );
+        Ok(Inventory {
             interfaces: server.list_any(&[], &[&by_device]).await?,
             addresses: server.list_any(&[], &[&by_device, &by_prefix]).await?,
             ranges: server.list_any(&of_ranges, &[&by_prefix]).await?,
-            devices,
-            prefixes,
+            ..inventory
         })
     }
 }

@@ -5,15 +5,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use muster_input::SOURCE_ID_LABEL;
 use muster_model::{Mac, Object};
 
-use super::inventory::{Link, Slug};
+use super::inventory::Slug;
 use super::last_import::{LastImport, source_id};
+use super::nics::{self, Nic};
 use super::{Address, Device, Interface, Inventory, place_of};
 use crate::machines::{Draft, name_of};
 use crate::report::Report;
-use crate::site::{self, Site};
+use crate::site::Site;
 
-/// The types of interfaces that are no ports.
-const VIRTUAL_TYPES: [&str; 3] = ["virtual", "lag", "bridge"];
+const SHARED_MAC: &str = "Another device has this MAC too. It is left out; correct it in NetBox.";
 
 /// A device with its interfaces.
 pub struct Host<'a> {
@@ -23,27 +23,6 @@ pub struct Host<'a> {
     pub nics: Vec<Nic<'a>>,
     /// The MACs of its machine. Without any it is no machine.
     pub macs: Vec<Mac>,
-}
-
-/// An interface with its valid MACs, the primary one first.
-pub struct Nic<'a> {
-    pub interface: &'a Interface,
-    pub macs: Vec<Mac>,
-    pub addresses: Vec<&'a Address>,
-    /// Whether it is for management only, as the port of a BMC is.
-    pub is_management: bool,
-}
-
-impl Nic<'_> {
-    pub fn is_port(&self) -> bool {
-        !VIRTUAL_TYPES.contains(&self.interface.kind.value.as_str())
-    }
-
-    /// Whether the last import has reserved one of its addresses for this MAC.
-    fn had_reservation(&self, mac: Mac, last: &LastImport) -> bool {
-        let mut addresses = self.addresses.iter();
-        addresses.any(|address| last.reserved_macs(address).contains(&mac))
-    }
 }
 
 /// Adds a machine for each device that has a MAC. Returns all devices.
@@ -88,17 +67,11 @@ fn hosts_of<'a>(inventory: &'a Inventory, report: &mut Report) -> Vec<Host<'a>> 
         let mut nics = Vec::new();
         for interface in interfaces.remove(&device.id).unwrap_or_default() {
             let addresses = addresses.remove(&interface.id).unwrap_or_default();
-            let is_out_of_band =
-                has(&addresses, device.oob_ip) && !has(&addresses, device.primary_ip4);
-            nics.push(Nic {
-                interface,
-                macs: macs_of(interface, report),
-                addresses,
-                is_management: interface.mgmt_only || is_out_of_band,
-            });
+            nics.push(Nic::new(interface, addresses, report));
         }
-        // Templates take the first MAC of a machine.
-        nics.sort_by_key(|nic| !has(&nic.addresses, device.primary_ip4));
+        // A NIC gets one address in each subnet, so this interface chooses first.
+        nics.sort_by_key(|nic| !nic.has(device.primary_ip4));
+        nics::mark_management(device, &mut nics);
         hosts.push(Host {
             device,
             name: name_of(&device.title()),
@@ -107,22 +80,6 @@ fn hosts_of<'a>(inventory: &'a Inventory, report: &mut Report) -> Vec<Host<'a>> 
         });
     }
     hosts
-}
-
-fn has(addresses: &[&Address], wanted: Option<Link>) -> bool {
-    let mut links = addresses.iter().map(|address| Link { id: address.id });
-    links.any(|link| Some(link) == wanted)
-}
-
-fn macs_of(interface: &Interface, report: &mut Report) -> Vec<Mac> {
-    let others = interface.mac_addresses.iter().flatten();
-    let texts = others.map(|other| &other.mac_address);
-    let mut macs = Vec::new();
-    for text in interface.mac_address.iter().chain(texts) {
-        let mac = site::mac(text, &place_of(interface), report);
-        macs.extend(mac.filter(|mac| !macs.contains(mac)));
-    }
-    macs
 }
 
 /// A MAC that several devices have stays only with the machine or the reservation that had it before.
@@ -138,15 +95,35 @@ fn drop_shared_macs(hosts: &mut [Host<'_>], last: &LastImport, report: &mut Repo
         let is_shared = |nic: &Nic<'_>, mac: Mac| {
             owners.get(&mac).is_some_and(|devices| devices.len() > 1)
                 && before.is_none_or(|machine| !machine.macs.contains(&mac))
-                && !nic.had_reservation(mac, last)
+                && !had_reservation(nic, mac, last)
         };
-        let text = "Another device has this MAC too. It is left out; correct it in NetBox.";
-        host.drop_macs(is_shared, text, report);
+        host.drop_macs(is_shared, SHARED_MAC, report);
     }
+}
+
+/// Whether the last import has reserved one of the addresses of an interface for this MAC.
+fn had_reservation(nic: &Nic<'_>, mac: Mac, last: &LastImport) -> bool {
+    let mut addresses = nic.addresses.iter();
+    addresses.any(|address| last.reserved_macs(address).contains(&mac))
+}
+
+/// The ids of the devices whose machines had a MAC, and that still have it.
+fn former_owners(hosts: &[Host<'_>], last: &LastImport) -> BTreeMap<Mac, usize> {
+    let mut owners = BTreeMap::new();
+    for host in hosts {
+        let Some(before) = last.machine_of(host.device) else {
+            continue;
+        };
+        let macs = host.nics.iter().flat_map(|nic| &nic.macs);
+        let owned = macs.filter(|mac| before.macs.contains(mac));
+        owners.extend(owned.map(|mac| (*mac, host.device.id)));
+    }
+    owners
 }
 
 /// A machine whose device has no MAC left keeps those of the last import, even against a device that has them now.
 fn choose_macs(hosts: &mut [Host<'_>], last: &LastImport, report: &mut Report) {
+    let mut owners = former_owners(hosts, last);
     let mut kept = BTreeMap::<Mac, usize>::new();
     // The device that loses a MAC by this may have none left in turn.
     loop {
@@ -156,7 +133,7 @@ fn choose_macs(hosts: &mut [Host<'_>], last: &LastImport, report: &mut Report) {
             let is_kept = |_: &Nic<'_>, mac: Mac| kept.get(&mac).is_some_and(|owner| *owner != id);
             let text = "The machine of another device keeps this MAC, because it has no other. Correct or delete that device.";
             host.drop_macs(is_kept, text, report);
-            host.macs = host.macs_of_ports();
+            host.take_macs(last, &mut owners, report);
             if let Some(before) = last
                 .machine_of(host.device)
                 .filter(|_| host.macs.is_empty())
@@ -213,14 +190,23 @@ impl Host<'_> {
         }
     }
 
-    /// Bonds and VLANs repeat the MACs of the ports, or have made-up ones. They count only if no port has a MAC.
-    fn macs_of_ports(&self) -> Vec<Mac> {
-        let for_data = || self.nics.iter().filter(|nic| !nic.is_management);
-        let has_port = for_data().any(|nic| nic.is_port() && !nic.macs.is_empty());
-        let nics = for_data().filter(|nic| nic.is_port() || !has_port);
-        let mut seen = BTreeSet::new();
-        let macs = nics.flat_map(|nic| &nic.macs).copied();
-        macs.filter(|mac| seen.insert(*mac)).collect()
+    /// Gives the machine the MACs of its interfaces. A device may have kept the MAC of another machine for a reservation.
+    fn take_macs(
+        &mut self,
+        last: &LastImport,
+        owners: &mut BTreeMap<Mac, usize>,
+        report: &mut Report,
+    ) {
+        let device = self.device;
+        let before = last
+            .machine_of(device)
+            .map_or(&[][..], |machine| &machine.macs);
+        self.macs = nics::machine_macs(device, &self.nics, before);
+        let is_taken = |mac: &mut Mac| *owners.entry(*mac).or_insert(device.id) != device.id;
+        for mac in self.macs.extract_if(.., is_taken) {
+            let subject = format!("{mac} of {}", device.title());
+            report.left_out(&place_of(device), &subject, SHARED_MAC);
+        }
     }
 
     fn machine(&self, report: &mut Report) -> Draft {

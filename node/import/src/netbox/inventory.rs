@@ -1,12 +1,16 @@
 //! The objects of NetBox's REST API, as far as the import reads them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::net::Ipv4Addr;
 
 use ipnet::IpNet;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 
 use crate::Error;
+
+/// NetBox has no field for the router of a prefix. An address with this tag is one.
+const ROUTER_TAG: &str = "gateway";
 
 /// A kind of object that NetBox lists.
 pub trait Listed: DeserializeOwned {
@@ -150,6 +154,26 @@ impl Address {
         let is_of_device = self.assigned_object_type.as_deref() == Some("dcim.interface");
         self.assigned_object_id.filter(|_| is_of_device)
     }
+
+    pub(super) fn ipv4(&self) -> Option<Ipv4Addr> {
+        match self.address {
+            IpNet::V4(own) => Some(own.addr()),
+            IpNet::V6(_) => None,
+        }
+    }
+
+    pub(super) fn has_router_tag(&self) -> bool {
+        self.tags.iter().any(|tag| tag.slug == ROUTER_TAG)
+    }
+
+    pub(super) fn has_status_dhcp(&self) -> bool {
+        self.status.value == "dhcp"
+    }
+
+    /// Whether it stands for one address of a pool. Sites kept their pools so before NetBox had IP ranges.
+    pub(super) fn is_for_pool(&self) -> bool {
+        self.has_status_dhcp() && self.assigned_object_id.is_none()
+    }
 }
 
 /// A network.
@@ -195,6 +219,14 @@ listed!(
     "id,start_address,end_address,vrf,status"
 );
 
+/// A VLAN.
+#[derive(Debug, Deserialize)]
+pub struct Vlan {
+    id: usize,
+}
+
+listed!(Vlan, "ipam/vlans", "id");
+
 /// What NetBox has of a site. Each list is in the order of its ids, and has no object twice.
 #[derive(Debug, Default)]
 pub struct Inventory {
@@ -206,13 +238,32 @@ pub struct Inventory {
     pub interfaces: Vec<Interface>,
     /// The chosen prefixes.
     pub prefixes: Vec<Prefix>,
-    /// The chosen ranges in these prefixes.
+    /// The prefixes that are not chosen only because they have no site. The report names them.
+    pub prefixes_without_site: Vec<Prefix>,
+    /// The ranges in the chosen prefixes, as far as they are chosen too.
     pub ranges: Vec<Range>,
     /// The addresses of the devices, and all others in the prefixes.
     pub addresses: Vec<Address>,
 }
 
 impl Inventory {
+    /// Adds the prefixes that have no site. Those on one of `vlans` are chosen, and the report names the others.
+    pub fn add_prefixes_without_site(&mut self, prefixes: Vec<Prefix>, vlans: &[Vlan]) {
+        let vlans: BTreeSet<usize> = vlans.iter().map(Vlan::id).collect();
+        // A prefix is in both lists if it got its site between the two requests.
+        let chosen: BTreeSet<usize> = self.prefixes.iter().map(Prefix::id).collect();
+        for prefix in prefixes {
+            if chosen.contains(&prefix.id) {
+                continue;
+            }
+            match prefix.vlan {
+                Some(vlan) if vlans.contains(&vlan.id) => self.prefixes.push(prefix),
+                _ => self.prefixes_without_site.push(prefix),
+            }
+        }
+        self.prefixes.sort_by_key(Prefix::id);
+    }
+
     /// Refuses lists that lack something. NetBox silently filters them by the constraints of a permission, but it does
     /// not filter the counts in an object.
     pub(super) fn check_complete(&self) -> Result<(), Error> {

@@ -1,21 +1,21 @@
 //! The files that the last import has left in the directory.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::net::{IpAddr, Ipv4Addr};
+use std::net::Ipv4Addr;
 use std::path::Path;
 
 use ipnet::Ipv4Net;
 use muster_input::{Draft, SOURCE_ID_LABEL, file, read};
 use muster_model::{Mac, Machine, Object, ObjectKind, Reservation};
 
-use super::{Address, Device, Inventory};
+use super::{Address, Device, Inventory, Translation};
 use crate::Error;
 use crate::output::file_of;
 
 /// The most bytes of one file. An apply takes no more.
 const FILE_MAX: usize = 128 << 20;
 
-#[derive(Default)]
+#[derive(Default, PartialEq)]
 pub struct LastImport {
     /// By their label [`SOURCE_ID_LABEL`].
     machines: BTreeMap<String, Machine>,
@@ -32,17 +32,23 @@ pub fn source_id(device: &Device) -> String {
 impl LastImport {
     /// Empty if the directory has no files.
     pub fn read(dir: &Path) -> Result<Self, Error> {
-        let mut last = Self::default();
+        let mut objects = Vec::new();
         for kind in [
             ObjectKind::Machine,
             ObjectKind::Reservation,
             ObjectKind::Subnet,
         ] {
-            for object in objects_in(&file_of(dir, kind))? {
-                last.add(object);
-            }
+            objects.extend(objects_in(&file_of(dir, kind))?);
         }
-        Ok(last)
+        Ok(Self::of(objects))
+    }
+
+    pub fn of(objects: impl IntoIterator<Item = Object>) -> Self {
+        let mut last = Self::default();
+        for object in objects {
+            last.add(object);
+        }
+        last
     }
 
     fn add(&mut self, object: Object) {
@@ -69,19 +75,25 @@ impl LastImport {
 
     /// The MACs for which an address was reserved.
     pub fn reserved_macs(&self, address: &Address) -> Vec<Mac> {
-        let IpAddr::V4(address) = address.address.addr() else {
-            return Vec::new();
-        };
-        let reservation = self.reservations.get(&address).into_iter();
-        reservation.flat_map(Reservation::macs).collect()
+        let reservation = address.ipv4().and_then(|ip| self.reservations.get(&ip));
+        reservation
+            .into_iter()
+            .flat_map(Reservation::macs)
+            .collect()
     }
 
     /// Refuses a list that has become empty. A lost permission or tag is more likely than a site that has lost all of
     /// these.
-    pub fn check_nothing_emptied(&self, inventory: &Inventory) -> Result<(), Error> {
+    pub fn check_nothing_emptied(
+        &self,
+        inventory: &Inventory,
+        how: Translation,
+    ) -> Result<(), Error> {
+        let has_pool_addresses =
+            how.dhcp_addresses && inventory.addresses.iter().any(Address::is_for_pool);
         let list = if inventory.prefixes.is_empty() && !self.networks.is_empty() {
             "prefix"
-        } else if inventory.ranges.is_empty() && self.has_pools {
+        } else if inventory.ranges.is_empty() && !has_pool_addresses && self.has_pools {
             "IP range"
         } else if inventory.addresses.is_empty() && !self.reservations.is_empty() {
             "IP address"

@@ -6,18 +6,16 @@ use std::net::Ipv4Addr;
 use ipnet::{IpNet, Ipv4Net};
 use muster_model::{Mac, Reservation, is_host_name};
 
-use super::devices::{Host, Nic};
+use super::devices::Host;
 use super::inventory::Link;
 use super::last_import::LastImport;
-use super::subnets::Networks;
+use super::networks::{Networks, is_host_address};
+use super::nics::{Nic, stacked_macs};
 use super::{Address, place_of};
 use crate::report::{Place, Report};
 
 /// The statuses of addresses that an interface is meant to get.
 const RESERVED_STATUSES: [&str; 3] = ["active", "dhcp", "reserved"];
-
-/// How many interfaces may be stacked, such as a VLAN on a bridge on a bond. NetBox does not forbid loops.
-const STACK_MAX: usize = 4;
 
 /// Why an address is not reserved.
 type Reason = &'static str;
@@ -54,18 +52,45 @@ pub fn of(
     let mut reservations = BTreeMap::new();
     for (host, address, reservation) in wanted {
         let place = place_of(address);
-        let reason = match reservation {
-            Ok(reservation) if !reservations.contains_key(&reservation.address) => {
-                reservations.insert(reservation.address, (reservation, place));
-                continue;
-            }
-            Ok(_) => "The address is not reserved for this device, because another one has it too.",
-            Err(reason) => reason,
-        };
         let subject = format!("{} of {}", address.address, host.device.title());
-        report.left_out(&place, &subject, reason);
+        match reservation {
+            Ok(reservation) if !reservations.contains_key(&reservation.address) => {
+                if let Some(text) = why_unserved(reservation.address, networks) {
+                    report.check(&place, &subject, text);
+                }
+                reservations.insert(reservation.address, (reservation, place));
+            }
+            Ok(_) => {
+                let text =
+                    "The address is not reserved for this device, because another one has it too.";
+                report.left_out(&place, &subject, text);
+            }
+            Err(reason) => report.left_out(&place, &subject, reason),
+        }
     }
     reservations
+}
+
+/// Why DHCP does not hand out an address, although it is reserved.
+fn why_unserved(address: Ipv4Addr, networks: &Networks<'_>) -> Option<Reason> {
+    if networks.containing(address).is_none() {
+        Some(
+            "The address is reserved, but is in no imported subnet. Import its prefix, or write the subnet in a site file of another set.",
+        )
+    } else if is_unleasable(address, networks) {
+        Some(
+            "No client gets the address of a router, or the network or broadcast address. It stays reserved, because the last import had it.",
+        )
+    } else {
+        None
+    }
+}
+
+/// Whether it is the address of a router, or the network or broadcast address of its subnet.
+fn is_unleasable(address: Ipv4Addr, networks: &Networks<'_>) -> bool {
+    let subnet = networks.containing(address);
+    networks.is_router(address)
+        || subnet.is_some_and(|(network, _)| !is_host_address(network, address))
 }
 
 /// Whether it is the primary or the out-of-band address of its device.
@@ -82,8 +107,8 @@ struct HostReserver<'a> {
     served: BTreeSet<(Mac, Ipv4Net)>,
 }
 
-impl HostReserver<'_> {
-    fn reserve(&mut self, nic: &Nic<'_>, address: &Address) -> Result<Reservation, Reason> {
+impl<'a> HostReserver<'a> {
+    fn reserve(&mut self, nic: &Nic<'a>, address: &Address) -> Result<Reservation, Reason> {
         let IpNet::V4(own) = address.address else {
             return Err("Muster makes an IPv6 address from the MAC, so this one is not reserved.");
         };
@@ -104,6 +129,12 @@ impl HostReserver<'_> {
         let before = self.last.reserved_macs(address);
         let was_reserved = macs.iter().any(|mac| before.contains(mac));
         let network = self.network_of(address, own, was_reserved)?;
+        // A reservation from before stays, because it also gives its device a name in DNS.
+        if is_unleasable(own.addr(), self.networks) && !was_reserved {
+            return Err(
+                "The address is not reserved, because it is that of a router, or the network or broadcast address.",
+            );
+        }
         macs.retain(|mac| self.served.insert((*mac, network)));
         let mut macs = macs.into_iter();
         let mac = macs.next().ok_or(
@@ -134,7 +165,7 @@ impl HostReserver<'_> {
     }
 
     /// The MACs with which an interface asks for an address. If NetBox has lost them, those of the last import.
-    fn macs_for(&self, nic: &Nic<'_>, address: &Address) -> Vec<Mac> {
+    fn macs_for(&self, nic: &Nic<'a>, address: &Address) -> Vec<Mac> {
         let mut macs = stacked_macs(&self.host.nics, nic);
         if macs.is_empty() {
             macs = self.last.reserved_macs(address);
@@ -157,30 +188,4 @@ impl HostReserver<'_> {
         };
         name.filter(|name| is_host_name(name))
     }
-}
-
-/// The MACs of an interface and of those below it: the members of a bond or a bridge, and the parent of a VLAN.
-fn stacked_macs(nics: &[Nic<'_>], top: &Nic<'_>) -> Vec<Mac> {
-    let mut macs = Vec::new();
-    let mut layer = vec![top];
-    for _ in 0..STACK_MAX {
-        macs.extend(layer.iter().flat_map(|nic| &nic.macs));
-        layer.retain(|nic| !nic.is_port());
-        if layer.is_empty() {
-            break;
-        }
-        let is_below = |lower: &&Nic<'_>| layer.iter().any(|upper| is_on_top(upper, lower));
-        layer = nics.iter().filter(is_below).collect();
-    }
-    macs
-}
-
-fn is_on_top(upper: &Nic<'_>, lower: &Nic<'_>) -> bool {
-    let link = |nic: &Nic<'_>| {
-        Some(Link {
-            id: nic.interface.id,
-        })
-    };
-    upper.interface.parent == link(lower)
-        || [lower.interface.lag, lower.interface.bridge].contains(&link(upper))
 }

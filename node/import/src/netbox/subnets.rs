@@ -1,25 +1,23 @@
-//! Prefixes become subnets, and their ranges become pools.
+//! Gives the subnets their routers and pools, and accounts for the addresses that belong to no imported device.
 
-use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 
 use ipnet::{IpNet, Ipv4Net};
-use muster_model::{Object, Pool, Subnet, SubnetMode};
+use muster_model::{Object, Pool, Subnet};
 
-use super::inventory::Link;
-use super::last_import::LastImport;
-use super::{Inventory, Listed, Prefix, Range, place_of};
-use crate::report::Report;
+use super::devices::Host;
+use super::networks::{Networks, is_host_address};
+use super::{Address, Inventory, Range, Translation, place_of};
+use crate::report::{Kind, Report};
 use crate::site::{Site, plain_name};
 
-/// NetBox has no field for the router of a prefix. An address with this tag is one.
-const ROUTER_TAG: &str = "gateway";
-
-const OVERLAPS: &str = "The prefix is left out, because it overlaps another one, which is the subnet. Choose prefixes by --tag, or make the outer one a container.";
-
-/// The prefixes that become subnets, by their first address. No two of them overlap.
-pub struct Networks<'a>(BTreeMap<Ipv4Addr, (Ipv4Net, &'a Prefix)>);
+/// The subnets of an import.
+pub struct Subnets<'a> {
+    networks: &'a Networks<'a>,
+    how: Translation,
+    contents: BTreeMap<Ipv4Net, Contents>,
+}
 
 /// What NetBox has inside one prefix.
 #[derive(Default)]
@@ -30,126 +28,97 @@ struct Contents {
     pools: Vec<Pool>,
 }
 
-impl<'a> Networks<'a> {
-    /// Of prefixes that overlap, that of the last import counts, then one with a VLAN, and then the smallest.
-    pub fn choose(inventory: &'a Inventory, last: &LastImport, report: &mut Report) -> Self {
-        let mut candidates = Vec::new();
-        for prefix in &inventory.prefixes {
-            match (prefix.network(), prefix.prefix) {
-                (Some(network), _) => candidates.push((network, prefix)),
-                (None, IpNet::V4(_)) => {
-                    leave_out(prefix, "Only active prefixes become subnets.", report);
-                }
-                (None, IpNet::V6(_)) => {
-                    let text = "IPv6 prefixes are not imported. Write a `subnet6` for each one in which machines boot.";
-                    leave_out(prefix, text, report);
-                }
-            }
-        }
-        // Of the same prefix in several VRFs, that in a VRF with reservations counts, and then the oldest. The files do
-        // not say which one they have.
-        let addresses = inventory.addresses.iter();
-        let reserved = addresses.filter(|address| !last.reserved_macs(address).is_empty());
-        let vrf_id = |vrf: Option<Link>| vrf.map(|vrf| vrf.id);
-        let used_vrfs: BTreeSet<_> = reserved.map(|address| vrf_id(address.vrf)).collect();
-        candidates.sort_by_key(|(_, prefix)| !used_vrfs.contains(&vrf_id(prefix.vrf)));
-        let mut seen = BTreeSet::new();
-        for (_, twin) in candidates.extract_if(.., |(network, _)| !seen.insert(*network)) {
-            leave_out(twin, OVERLAPS, report);
-        }
-        candidates.sort_by_key(|(network, prefix)| {
-            let is_host_route = network.prefix_len() == network.max_prefix_len();
-            let is_known = last.networks.contains(network);
-            let has_vlan = prefix.vlan.is_some();
-            Reverse((is_known, has_vlan, !is_host_route, network.prefix_len()))
-        });
-        let mut chosen = Self(BTreeMap::new());
-        for (network, prefix) in candidates {
-            let mut inside = chosen.0.range(network.network()..=network.broadcast());
-            if inside.next().is_some() || chosen.containing(network.network()).is_some() {
-                leave_out(prefix, OVERLAPS, report);
-            } else {
-                chosen.0.insert(network.network(), (network, prefix));
-            }
-        }
-        chosen
+impl Contents {
+    fn has_in_pool(&self, address: Ipv4Addr) -> bool {
+        self.pools.iter().any(|pool| pool.contains(address))
     }
+}
 
-    pub fn containing(&self, address: Ipv4Addr) -> Option<(Ipv4Net, &'a Prefix)> {
-        let (_, (network, prefix)) = self.0.range(..=address).next_back()?;
-        network.contains(&address).then_some((*network, *prefix))
-    }
-
-    /// Adds the subnets. `reserved` has the addresses that get a reservation.
-    pub fn write(
-        &self,
+impl<'a> Subnets<'a> {
+    /// `reserved` has the addresses that get a reservation.
+    pub fn new(
         inventory: &Inventory,
+        networks: &'a Networks<'a>,
+        hosts: &[Host<'_>],
         reserved: &BTreeSet<Ipv4Addr>,
-        mode: SubnetMode,
-        site: &mut Site,
+        how: Translation,
         report: &mut Report,
-    ) {
-        let mut contents = self.addresses_by_network(inventory, reserved);
-        for range in &inventory.ranges {
-            self.add_range(range, &mut contents, report);
+    ) -> Self {
+        let mut subnets = Self {
+            networks,
+            how,
+            contents: BTreeMap::new(),
+        };
+        let nics = hosts.iter().flat_map(|host| &host.nics);
+        let of_devices = nics.flat_map(|nic| &nic.addresses);
+        let of_devices: BTreeSet<usize> = of_devices.map(|address| address.id).collect();
+        for address in &inventory.addresses {
+            subnets.add_address(address, of_devices.contains(&address.id), reserved);
         }
-        for (network, prefix) in self.0.values() {
-            let Contents { routers, pools, .. } = contents.remove(network).unwrap_or_default();
+        for range in &inventory.ranges {
+            subnets.add_range(range, report);
+        }
+        if how.dhcp_addresses {
+            subnets.add_pool_addresses(&inventory.addresses);
+        }
+        for address in &inventory.addresses {
+            if !of_devices.contains(&address.id)
+                && let Some((kind, text)) = subnets.why_not_imported(address)
+            {
+                let subject = address.address.to_string();
+                report.note(kind, &[], &place_of(address), &subject, text);
+            }
+        }
+        subnets
+    }
+
+    pub fn write(mut self, site: &mut Site, report: &mut Report) {
+        for (network, prefix) in self.networks.all() {
+            let Contents { routers, pools, .. } =
+                self.contents.remove(&network).unwrap_or_default();
             if routers.is_empty() {
                 let text = "The subnet has no router. Give the tag `gateway` to its address in NetBox, or set `routers` in a site file of another set.";
-                report.check(&place_of(*prefix), &network.to_string(), text);
+                report.check(&place_of(prefix), &network.to_string(), text);
             }
             let subnet = Subnet {
                 // Nothing else of a prefix is both unique and lasting.
                 name: plain_name(&network.to_string()),
                 description: Some(prefix.description.clone()).filter(|text| !text.is_empty()),
-                cidr: *network,
+                cidr: network,
                 pools,
                 routers,
-                mode,
+                mode: self.how.mode,
                 ..Subnet::default()
             };
-            site.add(Object::Subnet(Box::new(subnet)), &place_of(*prefix), report);
+            site.add(Object::Subnet(Box::new(subnet)), &place_of(prefix), report);
         }
     }
 
-    fn addresses_by_network(
-        &self,
-        inventory: &Inventory,
+    fn add_address(
+        &mut self,
+        address: &Address,
+        is_of_device: bool,
         reserved: &BTreeSet<Ipv4Addr>,
-    ) -> BTreeMap<Ipv4Net, Contents> {
-        let mut all = BTreeMap::<Ipv4Net, Contents>::new();
-        let interfaces: BTreeSet<usize> = inventory.interfaces.iter().map(Listed::id).collect();
-        for address in &inventory.addresses {
-            let IpNet::V4(own) = address.address else {
-                continue;
-            };
-            let ip = own.addr();
-            let Some((network, prefix)) = self.containing(ip) else {
-                continue;
-            };
-            // The VRF of an address is optional, and easily forgotten or mistaken.
-            let is_of_device = address
-                .interface()
-                .is_some_and(|id| interfaces.contains(&id));
-            if address.vrf != prefix.vrf && address.vrf.is_some() && !is_of_device {
-                continue;
-            }
-            let contents = all.entry(network).or_default();
-            let is_router =
-                address.vrf == prefix.vrf && address.tags.iter().any(|tag| tag.slug == ROUTER_TAG);
-            // The routers of a VRRP group can each have the shared address.
-            if is_router && !contents.routers.contains(&ip) {
-                contents.routers.push(ip);
-            }
-            if address.status.value != "dhcp" && !reserved.contains(&ip) {
-                contents.in_use.insert(ip);
-            }
+    ) {
+        let Some(ip) = address.ipv4() else { return };
+        let Some((network, prefix)) = self.networks.containing(ip) else {
+            return;
+        };
+        // The VRF of an address is optional, and easily forgotten or mistaken.
+        if address.vrf != prefix.vrf && address.vrf.is_some() && !is_of_device {
+            return;
         }
-        all
+        let contents = self.contents.entry(network).or_default();
+        // The routers of a VRRP group can each have the shared address.
+        if self.networks.names_router(address) && !contents.routers.contains(&ip) {
+            contents.routers.push(ip);
+        }
+        if !address.has_status_dhcp() && !reserved.contains(&ip) {
+            contents.in_use.insert(ip);
+        }
     }
 
-    fn add_range(&self, range: &Range, all: &mut BTreeMap<Ipv4Net, Contents>, report: &mut Report) {
+    fn add_range(&mut self, range: &Range, report: &mut Report) {
         let place = place_of(range);
         let subject = format!(
             "{}-{}",
@@ -164,11 +133,17 @@ impl<'a> Networks<'a> {
                 "The range is no pool, because it is not inside an imported subnet of its VRF.";
             return report.left_out(&place, &subject, text);
         };
-        let contents = all.entry(network).or_default();
-        if network.prefix_len() < 31 {
-            let ends = [network.network(), network.broadcast()];
-            contents.in_use.extend(ends);
+        let contents = self.contents.entry(network).or_default();
+        // Scripts can bypass NetBox's own check. Pools that overlap would cost the whole subnet.
+        let overlaps = |pool: &Pool| pool.contains(whole.first) || whole.contains(pool.first);
+        if contents.pools.iter().any(overlaps) {
+            let text = "The range is no pool, because it overlaps an older one.";
+            return report.left_out(&place, &subject, text);
         }
+        let ends = [network.network(), network.broadcast()].into_iter();
+        contents
+            .in_use
+            .extend(ends.filter(|end| !is_host_address(network, *end)));
         let pools = without(whole, &contents.in_use);
         if pools != [whole] {
             let text = "The pool leaves out the addresses of this range that NetBox lists as in use, and the network and broadcast addresses.";
@@ -185,15 +160,76 @@ impl<'a> Networks<'a> {
             first: first.addr(),
             last: last.addr(),
         };
-        let (network, prefix) = self.containing(pool.first)?;
+        let (network, prefix) = self.networks.containing(pool.first)?;
         let fits =
             prefix.vrf == range.vrf && network.contains(&pool.last) && pool.first <= pool.last;
         fits.then_some((network, pool))
     }
-}
 
-fn leave_out(prefix: &Prefix, text: &str, report: &mut Report) {
-    report.left_out(&place_of(prefix), &prefix.prefix.to_string(), text);
+    /// Makes a pool of each run of addresses that are kept for DHCP.
+    fn add_pool_addresses(&mut self, addresses: &[Address]) {
+        let mut by_network = BTreeMap::<Ipv4Net, BTreeSet<Ipv4Addr>>::new();
+        for (network, ip) in addresses
+            .iter()
+            .filter_map(|address| self.pool_candidate(address))
+        {
+            by_network.entry(network).or_default().insert(ip);
+        }
+        for (network, addresses) in by_network {
+            let addresses: Vec<Ipv4Addr> = addresses.into_iter().collect();
+            let runs = addresses.chunk_by(|ip, next| next.to_bits() - ip.to_bits() == 1);
+            let pools = runs.filter_map(|run| {
+                let (first, last) = (*run.first()?, *run.last()?);
+                Some(Pool { first, last })
+            });
+            self.contents
+                .entry(network)
+                .or_default()
+                .pools
+                .extend(pools);
+        }
+    }
+
+    /// An address with its subnet, if it is kept for DHCP and free, and no pool has it yet.
+    fn pool_candidate(&self, address: &Address) -> Option<(Ipv4Net, Ipv4Addr)> {
+        let (network, ip) = (self.networks.home_of(address)?, address.ipv4()?);
+        let contents = self.contents.get(&network)?;
+        let is_candidate = address.is_for_pool()
+            && is_host_address(network, ip)
+            && !self.networks.is_router(ip)
+            && !contents.in_use.contains(&ip)
+            && !contents.has_in_pool(ip);
+        is_candidate.then_some((network, ip))
+    }
+
+    /// What the report says about an address of no imported device. None if it is a router, or a part of a pool.
+    fn why_not_imported(&self, address: &Address) -> Option<(Kind, &'static str)> {
+        let contents = self
+            .networks
+            .home_of(address)
+            .and_then(|network| self.contents.get(&network));
+        let (Some(contents), Some(ip)) = (contents, address.ipv4()) else {
+            return Some(match address.has_router_tag() {
+                true => (
+                    Kind::LeftOut,
+                    "The address is no router, because it is in no imported subnet of its VRF.",
+                ),
+                false => (
+                    Kind::NoEffect,
+                    "The address belongs to no imported device, and is in no imported subnet of its VRF.",
+                ),
+            });
+        };
+        if address.has_router_tag() || address.has_status_dhcp() && contents.has_in_pool(ip) {
+            None
+        } else if self.pool_candidate(address).is_some() {
+            let text = "The address has the status DHCP, but is in no pool. Import with --dhcp-addresses, or add an IP range in NetBox.";
+            Some((Kind::LeftOut, text))
+        } else {
+            let text = "The address belongs to no imported device, so it gets no reservation. No client gets it from a pool.";
+            Some((Kind::NoEffect, text))
+        }
+    }
 }
 
 /// The parts of a pool between some addresses.

@@ -44,7 +44,7 @@ enum ListError {
     Unreachable(String),
     #[error(
         "NetBox refuses the request ({0}); give it a valid token by NETBOX_TOKEN or --netbox-token-file, whose user may view \
-         devices, interfaces, IP addresses, prefixes and IP ranges"
+         devices, interfaces, IP addresses, prefixes and IP ranges, and VLANs for --vlan-prefixes"
     )]
     Forbidden(String),
     #[error(
@@ -60,7 +60,7 @@ enum ListError {
     #[error("it answers {0}; look into the log of NetBox")]
     Status(StatusCode),
     #[error(
-        "the answer is cut off, or no list of NetBox 4 ({0}); check the URL, and any proxy in between"
+        "the answer is cut off, or no list of NetBox 3.7 or later ({0}); check the URL, and any proxy in between"
     )]
     Malformed(String),
     #[error(

@@ -1,0 +1,265 @@
+//! The different ways in which sites keep their servers and networks in NetBox.
+
+use muster_import::Imported;
+use muster_model::ObjectKind;
+use serde_json::{Value, json};
+
+use crate::cluster::Cluster;
+use crate::lists::{NetBox, assert_reported, mac, macs_by_name, reservations, subnets};
+
+fn gateway() -> Value {
+    json!({"tags": [{"slug": "gateway"}]})
+}
+
+fn subnet_names(imported: &Imported) -> Vec<&str> {
+    subnets(imported)
+        .iter()
+        .map(|subnet| &*subnet.name)
+        .collect()
+}
+
+fn machine_of(device: usize, name: &str, macs: &[u8]) -> Value {
+    let macs: Vec<String> = macs.iter().copied().map(mac).collect();
+    json!({"machine": {"name": name, "macs": macs, "labels": {"muster/source-id": format!("netbox:{device}")}}})
+}
+
+#[test]
+fn the_server_that_runs_muster_is_a_device() {
+    let mut netbox = NetBox::new();
+    netbox.prefix("10.1.0.0/24", json!({}));
+    for number in [2, 5] {
+        let port = netbox.server(&format!("m{number}"), number);
+        netbox.address(&format!("10.1.0.{number}/24"), Some(port), json!({}));
+    }
+    let mut cluster = Cluster::new(&[([10, 1, 0, 2].into(), mac(99).parse().unwrap())]);
+    // In a running sync, the server gets another NIC.
+    for number in [2, 3] {
+        netbox.interfaces[0]["mac_address"] = mac(number).into();
+        cluster.sync(&netbox.import()).unwrap();
+        let problems = |address| {
+            let record = cluster.state.object(ObjectKind::Reservation, address);
+            cluster.state.problems(&record.unwrap().object)
+        };
+        let expected = "10.1.0.2 is the address of node `n1`, and no client gets it";
+        assert_eq!(problems("10.1.0.2"), [expected]);
+        assert!(problems("10.1.0.5").is_empty());
+    }
+}
+
+#[test]
+fn the_gateway_is_on_the_interface_of_a_firewall() {
+    let mut netbox = NetBox::new();
+    netbox.prefix("10.1.0.0/24", json!({}));
+    let port = netbox.server("fw1", 1);
+    netbox.address("10.1.0.1/24", Some(port), gateway());
+    let imported = netbox.import();
+    assert_eq!(json!(subnets(&imported)[0].routers), json!(["10.1.0.1"]));
+    assert!(reservations(&imported).is_empty());
+    assert_reported(&imported, "10.1.0.1/24 of fw1", "that of a router");
+
+    netbox.imported_before(json!([{"reservation": {"address": "10.1.0.1", "mac": mac(1)}}]));
+    let imported = netbox.import();
+    assert_eq!(reservations(&imported), ["10.1.0.1 1 -"]);
+    assert_reported(&imported, "10.1.0.1/24 of fw1", "It stays reserved");
+    Cluster::new(&[]).sync(&imported).unwrap();
+}
+
+/// The device `db1` with `eno1` and `idrac`, which are both for management only.
+fn server_with_management_port() -> NetBox {
+    let mut netbox = NetBox::new();
+    netbox.prefix("10.1.0.0/24", json!({}));
+    let device = netbox.device(
+        "db1",
+        json!({"primary_ip4": {"id": 1}, "oob_ip": {"id": 2}}),
+    );
+    netbox.interface(device, Some(mac(2)), json!({}));
+    for number in [1, 9] {
+        let port = netbox.interface(device, Some(mac(number)), json!({"mgmt_only": true}));
+        netbox.address(&format!("10.1.0.{number}/24"), Some(port), json!({}));
+    }
+    netbox
+}
+
+#[test]
+fn beside_an_out_of_band_address_the_primary_one_belongs_to_the_machine() {
+    let netbox = server_with_management_port();
+    netbox.imported_before(json!([
+        machine_of(1, "db1", &[2]),
+        {"reservation": {"address": "10.1.0.1", "mac": mac(1), "name": "db1-bmc"}},
+        {"reservation": {"address": "10.1.0.9", "mac": mac(9), "name": "db1-bmc"}},
+    ]));
+    for imported in [netbox.import(), server_with_management_port().import()] {
+        assert_eq!(macs_by_name(&imported), ["db1 1+2"]);
+        assert_eq!(
+            reservations(&imported),
+            ["10.1.0.1 1 -", "10.1.0.9 9 db1-bmc"]
+        );
+    }
+}
+
+#[test]
+fn a_management_port_takes_no_mac_from_another_machine() {
+    let mut netbox = server_with_management_port();
+    netbox.server("web1", 1);
+    netbox.imported_before(json!([
+        machine_of(1, "db1", &[2]),
+        machine_of(2, "web1", &[1]),
+        {"reservation": {"address": "10.1.0.1", "mac": mac(1), "name": "db1-bmc"}},
+    ]));
+    let imported = netbox.import();
+    assert_eq!(macs_by_name(&imported), ["db1 2", "web1 1"]);
+    assert_eq!(
+        reservations(&imported),
+        ["10.1.0.1 1 -", "10.1.0.9 9 db1-bmc"]
+    );
+    assert_reported(&imported, "of db1", "Another device has this MAC");
+}
+
+#[test]
+fn a_machine_keeps_the_mac_of_its_bond_when_the_member_becomes_its_port() {
+    let mut netbox = server_with_management_port();
+    netbox.interfaces[0]["type"]["value"] = "lag".into();
+    netbox.interfaces[1]["lag"] = json!({"id": 1});
+    netbox.addresses[0]["assigned_object_id"] = 1.into();
+    netbox.imported_before(json!([machine_of(1, "db1", &[2])]));
+    assert_eq!(macs_by_name(&netbox.import()), ["db1 1+2"]);
+}
+
+#[test]
+fn the_members_of_the_bond_with_the_primary_address_come_first() {
+    // The MACs of the bond and of its two members, and those of the machine.
+    let cases = [
+        (None, [Some(1), Some(2)], "db1 1+2+7"),
+        (Some(2), [Some(1), Some(2)], "db1 2+1+7"),
+        (Some(8), [Some(1), Some(2)], "db1 1+2+7"),
+        (Some(1), [None, None], "db1 1+7"),
+    ];
+    for (own, members, expected) in cases {
+        let mut netbox = NetBox::new();
+        let device = netbox.device("db1", json!({"primary_ip4": {"id": 2}}));
+        let storage = netbox.interface(device, Some(mac(7)), json!({}));
+        let bond = netbox.interface(device, own.map(mac), json!({"type": {"value": "lag"}}));
+        for member in members {
+            netbox.interface(device, member.map(mac), json!({"lag": {"id": bond}}));
+        }
+        netbox.address("10.1.0.5/24", Some(storage), json!({}));
+        netbox.address("10.2.0.5/24", Some(bond), json!({}));
+        assert_eq!(
+            macs_by_name(&netbox.import()),
+            [expected],
+            "{own:?} on {members:?}"
+        );
+    }
+}
+
+fn nested_prefixes(prefixes: &[&str], addresses: &[&str]) -> NetBox {
+    let mut netbox = NetBox::new();
+    netbox.server("m1", 1);
+    for prefix in prefixes {
+        netbox.prefix(prefix, json!({}));
+    }
+    for address in addresses {
+        netbox.address(address, None, json!({}));
+    }
+    netbox
+}
+
+#[test]
+fn the_masks_of_the_addresses_choose_among_nested_prefixes() {
+    let prefixes = [
+        "10.1.0.0/16",
+        "10.1.0.0/24",
+        "10.1.0.128/25",
+        "10.1.1.0/24",
+        "10.1.0.9/32",
+    ];
+    let cases: [(&[&str], &[&str]); 5] = [
+        (&[], &["10.1.0.128-25", "10.1.1.0-24"]),
+        (
+            &["10.1.0.1/24", "10.1.0.130/24", "10.1.0.9/32"],
+            &["10.1.0.0-24", "10.1.1.0-24"],
+        ),
+        (
+            &["10.1.0.129/25", "10.1.0.130/25", "10.1.0.131/24"],
+            &["10.1.0.128-25", "10.1.1.0-24"],
+        ),
+        (
+            &["10.1.0.1/16", "10.1.0.2/16", "10.1.0.3/24"],
+            &["10.1.0.0-16"],
+        ),
+        (
+            &["10.1.0.1/16", "10.1.0.2/16", "10.1.0.3/24", "10.1.1.3/24"],
+            &["10.1.0.0-24", "10.1.1.0-24"],
+        ),
+    ];
+    for (addresses, expected) in cases {
+        let imported = nested_prefixes(&prefixes, addresses).import();
+        let mut names = subnet_names(&imported);
+        names.retain(|name| !name.ends_with("-32"));
+        assert_eq!(names, expected, "{addresses:?}");
+    }
+}
+
+/// Another set may have given it a router, and an outer subnet would then be refused.
+#[test]
+fn a_subnet_of_an_earlier_import_stays_against_the_masks() {
+    let mut netbox = nested_prefixes(&["10.1.0.0/24", "10.1.0.128/25"], &["10.1.0.130/24"]);
+    netbox.address("10.1.0.1/24", None, gateway());
+    netbox.imported_before(json!([{"subnet": {"name": "10.1.0.128-25", "cidr": "10.1.0.128/25"}}]));
+    let imported = netbox.import();
+    assert_eq!(subnet_names(&imported), ["10.1.0.128-25"]);
+    assert_reported(&imported, "10.1.0.0/24", "have the mask of this prefix");
+    assert_reported(&imported, "10.1.0.1/24", "is no router");
+
+    netbox.prefixes[1]["status"]["value"] = "reserved".into();
+    let imported = netbox.import();
+    assert_eq!(json!(subnets(&imported)[0].routers), json!(["10.1.0.1"]));
+}
+
+#[test]
+fn a_prefix_has_no_site_but_its_vlan_has() {
+    let mut netbox = NetBox::new();
+    netbox.prefix("10.1.0.0/24", json!({"site": null, "vlan": {"id": 1}}));
+    netbox.prefix("10.2.0.0/24", json!({"site": null, "vlan": {"id": 2}}));
+    let port = netbox.server("m1", 1);
+    let id = netbox.address("10.1.0.5/24", Some(port), json!({}));
+    netbox.devices[0]["primary_ip4"] = json!({"id": id});
+    let imported = netbox.import();
+    assert!(subnets(&imported).is_empty());
+    assert_reported(&imported, "10.1.0.0/24", "--vlan-prefixes");
+    assert_reported(&imported, "10.1.0.5/24", "is in no imported subnet");
+
+    netbox.vlans.push(1);
+    let imported = netbox.import();
+    assert_eq!(subnet_names(&imported), ["10.1.0.0-24"]);
+    assert_reported(&imported, "10.2.0.0/24", "has no site");
+}
+
+#[test]
+fn a_pool_is_kept_as_addresses_with_the_status_dhcp() {
+    let mut netbox = NetBox::new();
+    netbox.prefix("10.1.0.0/24", json!({}));
+    let port = netbox.server("m1", 1);
+    let dhcp = || json!({"status": {"value": "dhcp"}});
+    for last in [102, 100, 101, 104, 105, 106, 255] {
+        netbox.address(&format!("10.1.0.{last}/24"), None, dhcp());
+    }
+    netbox.address("10.1.0.103/24", Some(port), dhcp());
+    netbox.address("10.1.0.105/24", None, json!({}));
+    let imported = netbox.import();
+    assert!(subnets(&imported)[0].pools.is_empty());
+    assert_reported(&imported, "10.1.0.100/24", "--dhcp-addresses");
+
+    netbox.how.dhcp_addresses = true;
+    for _ in ["first", "second"] {
+        let pools = [
+            "10.1.0.100-10.1.0.102",
+            "10.1.0.104-10.1.0.104",
+            "10.1.0.106-10.1.0.106",
+        ];
+        assert_eq!(json!(subnets(&netbox.import())[0].pools), json!(pools));
+    }
+    // A forgotten flag does not delete the pools.
+    netbox.how.dhcp_addresses = false;
+    assert!(netbox.refusal().contains("--allow-empty"));
+}
