@@ -19,7 +19,7 @@ mod storage;
 pub use claims::{pool_usage, pooled};
 pub use hardware::{discovered, inventory, power};
 pub use health::{firmware, health};
-pub use interfaces::{address_conflict, interfaces};
+pub use interfaces::{address_conflict, interfaces, unknown_bond_member};
 pub use ipv6::{addresses6, dhcp6_answers};
 pub use jobs::{check_fetch, job, job_machine, shown_phase, skipped_machine};
 pub use lifecycle::{lifecycle, lifecycle_field, overwritten, reported_reason, spared};

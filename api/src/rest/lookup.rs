@@ -75,10 +75,12 @@ pub fn record<'a>(rights: &Rights, state: &'a State, key: &str) -> Option<&'a Ar
         by("macs", it) || by("name", it) && (it.object.key() == key || key.parse::<Mac>().is_err())
     });
     named.or_else(|| {
-        let holder = match key.parse().ok()? {
-            IpAddr::V4(address) => holder(state, address)?,
-            IpAddr::V6(address) => state.machine_at6(address)?,
+        let address = key.parse().ok()?;
+        let holder = match address {
+            IpAddr::V4(address) => holder(state, address),
+            IpAddr::V6(address) => state.machine_at6(address),
         };
+        let holder = holder.or_else(|| state.machine_with_static(address, state.time()))?;
         state
             .object(ObjectKind::Machine, &holder.name)
             .filter(|it| by("address", it))

@@ -61,6 +61,9 @@ async fn a_static_address_replaces_the_lease_once_an_install_sets_it() {
     api.finish_install("m1", Status::Done, "").await;
     assert_eq!(listed_address(&api, "m1").await, "10.77.0.5");
 
+    let by_address = api.get("/api/v1/machines/10.77.0.5").await;
+    assert_eq!(by_address.expect(200).json()["name"], "m1");
+
     let rescue = json!([{"kind": "bootenv", "name": "rescue", "kernel": "vmlinuz"}]);
     api.apply(&rescue).await.expect(200);
     api.change("m1", json!({"bootenv": "rescue"})).await;
@@ -73,12 +76,13 @@ async fn a_lease_is_shown_on_the_bond_that_asks_for_it() {
     let network = json!({
         "ethernets": {"left": {"match": {"macaddress": mac(1)}}, "right": {"match": {"macaddress": mac(2)}}},
         "bonds": {"bond0": {"interfaces": ["left", "right"], "dhcp4": true}},
-        "vlans": {"storage": {"id": 20, "link": "bond0", "addresses": ["10.1.0.5/24"]}},
+        "vlans": {"storage": {"id": 20, "link": "bond0", "addresses": ["10.1.0.5/24"], "gateway6": "2001:db8::1"}},
     });
     let change = json!({"macs": [mac(1), mac(2), mac(3)], "params": {"network": network}});
     api.change("m1", change).await;
     api.lease(2, 92).await;
     api.lease(3, 93).await;
+    api.install("m1").await;
     let found = api.get("/api/v1/machines/m1/interfaces").await;
     let found = found.expect(200).json();
     assert_eq!(found["primary_address"], "10.77.0.92");
@@ -116,6 +120,12 @@ async fn a_static_address_that_something_else_has_gets_a_warning() {
         let warnings = warnings_of(&api, "m2", with_network(fixed(host))).await;
         assert!(warnings.contains(words), "{warnings}");
     }
+    for (path, host) in [("dry-run/machines", 93), ("machines", 91)] {
+        let new = json!({"name": "new", "macs": [mac(8)], "params": {"network": fixed(host)}});
+        let answer = api.post(&format!("/api/v1/{path}"), &new).await.text;
+        assert!(answer.contains("the static address"), "{answer}");
+    }
+    api.delete("/api/v1/machines/new").await;
     let reservation = json!({"address": "10.77.0.91", "mac": mac(9)});
     let answer = api.post("/api/v1/reservations", &reservation).await.text;
     assert!(answer.contains("also that of machine `m1`"), "{answer}");
@@ -214,4 +224,33 @@ async fn the_change_of_a_mac_says_what_still_has_the_old_one() {
         .await
         .expect(200);
     api.lease(2, 50).await;
+}
+
+#[tokio::test]
+async fn a_team_cannot_reserve_the_static_address_of_another_machine() {
+    let api = Api::with_machines(2).await;
+    let rules = json!([
+        {"verbs": ["read", "write"], "kinds": ["machines"], "names": ["m1"]},
+        {"verbs": ["read", "write"], "kinds": ["reservations"], "names": ["10.77.0.4", "10.77.0.5"]},
+    ]);
+    let team = api.robot("team", rules).await;
+    api.change("m2", with_network(fixed(4))).await;
+    for (address, status) in [("10.77.0.4", 403), ("10.77.0.5", 201)] {
+        let reservation = json!({"address": address, "machine": "m1"});
+        api.by(&team, "POST /reservations", reservation)
+            .await
+            .expect(status);
+    }
+}
+
+#[tokio::test]
+async fn a_bond_of_nics_that_are_known_only_by_name_gets_a_warning() {
+    let api = Api::with_machines(1).await;
+    let network = json!({
+        "ethernets": {"eno1": {}, "eno2": {}},
+        "bonds": {"bond0": {"interfaces": ["eno1", "eno2"], "dhcp4": true}},
+    });
+    let change = json!({"macs": [mac(1), mac(2)], "params": {"network": network}});
+    let warnings = warnings_of(&api, "m1", change).await;
+    assert!(warnings.contains("member eno1 of bond0"), "{warnings}");
 }

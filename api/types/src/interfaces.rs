@@ -19,7 +19,7 @@ answers! {
         pub primary_address: Option<String> = "10.77.0.50",
         /// The interfaces of its param `network`, then its other NICs.
         pub interfaces: Vec<NetworkInterface>,
-        /// Its static addresses that something else has too.
+        /// Its static addresses that something else has too, and other likely mistakes.
         pub warnings: Vec<String> = ["the static address 10.77.0.50 is also that of machine `m2`; change one of them"],
     }
 
@@ -41,7 +41,8 @@ answers! {
     pub struct InterfaceAddress {
         /// The address.
         pub address: String = "10.77.0.50",
-        /// `static`, `lease`, `reservation` if it is not leased now, `external` from another DHCP server, or `dhcp6`.
+        /// `static`, `lease`, `reservation` if it is not leased now, `external` from another DHCP server, `dhcp6`, or
+        /// `unused` for a static one that does not count now.
         pub source: String = "lease",
     }
 }

@@ -144,6 +144,8 @@ answers! {
         pub leases: Vec<Lease>,
         /// In proxy mode: the address that the NIC of a machine last took from the other DHCP server.
         pub external_address?: Option<String> = "10.77.0.142",
+        /// The machine that has the address as a static one, so that no new client gets it.
+        pub static_of?: Option<String> = "m1",
         /// The fields of its reservations.
         pub reservations: Vec<Fields>,
         /// The latest changes of its leases.

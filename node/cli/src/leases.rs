@@ -201,6 +201,12 @@ fn for_people(key: &str, story: &LeaseStory) -> String {
         );
         text.insert_str(0, &answer);
     }
+    if let Some(machine) = &story.static_of {
+        let answer = format!(
+            "{key} is a static address of machine {machine}, so no new client gets it.\n\n"
+        );
+        text.insert_str(0, &answer);
+    }
     if !story.dhcp.notes.is_empty() {
         let notes = story
             .dhcp

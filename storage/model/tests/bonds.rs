@@ -78,6 +78,10 @@ fn the_members_of_a_bond_share_a_pool_lease_and_a_reservation_by_mac() {
         Some(mac_of(1))
     );
 
+    world.release(&client(1), ip(103)).result.unwrap();
+    world.reclaim();
+    assert_eq!(world.bind(&client(9), ip(103)), taken(ip(103)));
+
     world.reserve(ip(52), 2).result.unwrap();
     assert_eq!(world.offer(&client(1)), Some((ip(52), Grant::Reservation)));
     world.reserve(ip(51), 1).result.unwrap();

@@ -26,14 +26,23 @@ pub(super) fn is_discovery_rule(state: &State, actor: &str) -> bool {
     actor.starts_with("rule:") && state.user(actor).is_none()
 }
 
-/// The address that lists show. A machine that has none there may still have reported from one.
-pub(super) fn primary_address_of(state: &State, machine: &Machine) -> Option<IpAddr> {
-    let primary = state.primary_address(machine, state.time());
-    primary.or_else(|| address_of(state, machine))
+/// The `address` and the `primary_address` of a machine in a job. A claim's `network` steers only its holder's jobs.
+pub(super) fn addresses_in_job(state: &State, job: &Job, machine: &Machine) -> [Option<IpAddr>; 2] {
+    let takes_static =
+        !state.has_network_of_claim(machine) || state.claim_steers(job, Some(machine));
+    let mut ranked = state.machine_addresses(machine, state.time()).into_iter();
+    let primary = ranked.find(|found| takes_static || found.source != AddressSource::Static);
+    let address = match primary {
+        Some(found) if found.source == AddressSource::Static && found.address.is_ipv4() => {
+            Some(found.address)
+        }
+        _ => address_of(state, machine),
+    };
+    [address, primary.map(|found| found.address).or(address)]
 }
 
 /// The IPv4 address of a machine, or else its IPv6 address.
-pub(super) fn address_of(state: &State, machine: &Machine) -> Option<IpAddr> {
+fn address_of(state: &State, machine: &Machine) -> Option<IpAddr> {
     let ipv6 = || {
         state
             .addresses6_of(machine)
@@ -46,16 +55,9 @@ pub(super) fn address_of(state: &State, machine: &Machine) -> Option<IpAddr> {
         .or_else(ipv6)
 }
 
-/// The primary address if it is a static one. Else that of the first NIC's lease, of a reservation, from another DHCP
-/// server, or the one from which the machine has reported its hardware. Released scripts rely on this order.
+/// The address of the first NIC's lease, else of a reservation, else that from another DHCP server, else the one from
+/// which the machine has reported its hardware. Released scripts rely on this order.
 fn ipv4_address_of(state: &State, machine: &Machine) -> Option<Ipv4Addr> {
-    let addresses = state.machine_addresses(machine, state.time());
-    if let Some(primary) = addresses.first()
-        && primary.source == AddressSource::Static
-        && let Some(address) = primary.ipv4()
-    {
-        return Some(address);
-    }
     let is_of_another = |address: Ipv4Addr| {
         let lease = state.lease(address);
         state.is_reserved(address) || lease.is_some_and(|it| it.object.state == LeaseState::Bound)
@@ -176,8 +178,9 @@ impl<'a> Others<'a> {
     }
 
     fn add_addresses(&self, value: &mut Value, machine: &Machine) {
-        value["address"] = json!(address_of(self.state, machine));
-        value["primary_address"] = json!(primary_address_of(self.state, machine));
+        let [address, primary] = addresses_in_job(self.state, self.job, machine);
+        value["address"] = json!(address);
+        value["primary_address"] = json!(primary);
     }
 
     fn params(&self, machine: &Machine) -> Map<String, Value> {

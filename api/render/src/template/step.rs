@@ -15,7 +15,7 @@ use serde_json::{Map, Value, json};
 use uuid::Uuid;
 
 use super::context::{OUTPUTS, PARAMS, Secret, Seen, harmless};
-use super::others::{Others, address_of, primary_address_of, rights_of};
+use super::others::{Others, addresses_in_job, rights_of};
 use super::preview::{LATER, Preview};
 use super::tags::{fields_of, is_in_word, tags};
 use super::{Job, RenderContext, Sources, What};
@@ -166,10 +166,12 @@ impl StepScript<'_> {
             variables[PARAMS][name] = value.clone();
         }
         if let Some(machine) = context.machine
-            && let Some(address) = address_of(state, machine)
+            && let Value::Object(fields) = &mut variables["machine"]
         {
-            variables["machine"]["address"] = json!(address);
-            variables["machine"]["primary_address"] = json!(primary_address_of(state, machine));
+            fields.remove("primary_address");
+            let names = ["address", "primary_address"].map(str::to_owned);
+            let found = names.into_iter().zip(addresses_in_job(state, job, machine));
+            fields.extend(found.filter_map(|(name, address)| Some((name, json!(address?)))));
         }
         seen
     }

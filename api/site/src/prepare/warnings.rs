@@ -86,6 +86,7 @@ const SITE_RULES: &[Rule] = &[
     dhcp::unknown_classes,
     has_unused_reservation,
     is_for_removed_nic,
+    has_unknown_bond_member,
     has_unfit_media,
 ];
 
@@ -318,6 +319,15 @@ fn is_for_removed_nic(state: &State, object: &Object) -> Vec<String> {
         })
     };
     warning().into_iter().collect()
+}
+
+fn has_unknown_bond_member(state: &State, object: &Object) -> Vec<String> {
+    let Object::Machine(written) = object else {
+        return Vec::new();
+    };
+    let machine = state.machine(&written.name);
+    let warning = machine.and_then(|machine| view::unknown_bond_member(state, machine));
+    warning.into_iter().collect()
 }
 
 fn has_unfit_media(state: &State, object: &Object) -> Vec<String> {

@@ -21,6 +21,7 @@ pub fn interfaces(rights: &Rights, state: &State, machine: &Machine) -> MachineI
         warnings: conflicts
             .iter()
             .map(|conflict| address_conflict(rights, conflict))
+            .chain(unknown_bond_member(state, machine))
             .collect(),
     }
 }
@@ -36,12 +37,16 @@ fn interface(found: &MachineInterface<'_>) -> NetworkInterface {
         address: address.address.to_string(),
         source: source_in_words(address.source).to_owned(),
     });
+    let unused = found.unused.iter().map(|address| InterfaceAddress {
+        address: address.to_string(),
+        source: "unused".to_owned(),
+    });
     NetworkInterface {
         name: found.name.map(str::to_owned),
         interface_type: interface_type.to_owned(),
         mac: found.mac.map(|mac| mac.to_string()),
         members: found.members.to_vec(),
-        addresses: addresses.collect(),
+        addresses: addresses.chain(unused).collect(),
     }
 }
 
@@ -77,4 +82,13 @@ pub fn address_conflict(rights: &Rights, conflict: &AddressConflict<'_>) -> Stri
         _ => "is in use by another host; choose another one".to_owned(),
     };
     format!("the static address {address} {problem}")
+}
+
+/// A warning about a bond whose members DHCP cannot take for one client.
+pub fn unknown_bond_member(state: &State, machine: &Machine) -> Option<String> {
+    let (bond, member) = state.unknown_bond_member(machine)?;
+    Some(format!(
+        "in param `network`, member {member} of {bond} is none of the machine's NICs, so the bond may miss its address; \
+         give it a `match` with one of the machine's MACs"
+    ))
 }

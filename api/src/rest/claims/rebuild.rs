@@ -72,6 +72,7 @@ pub(super) async fn rebuild(
     }
     write(&app, caller.clone(), None, command(&order)).await?;
     let shown = super::order::held(&app, &caller, &claim.holder, &claim.pool)?;
+    warnings.extend(shown.warnings.iter().cloned());
     Ok(Json(Claim {
         warnings,
         plan,

@@ -117,6 +117,14 @@ fn leases_of(app: &App, mac: Mac) -> Vec<Arc<Record<Lease>>> {
     }
 }
 
+fn static_of(rights: &Rights, state: &muster_storage::State, about: About) -> Option<String> {
+    let About::Address(address) = about else {
+        return None;
+    };
+    let machine = state.machines_assigned(address.into()).next()?;
+    visible::field(rights, &Target::machine(machine), "address").then(|| machine.name.clone())
+}
+
 fn external_address(
     rights: &Rights,
     state: &muster_storage::State,
@@ -179,6 +187,7 @@ fn story(
         .filter_map(|it| visible::object(rights, state, it, view::public_fields(state, it).into()));
     LeaseStory {
         external_address: external_address(rights, state, about),
+        static_of: static_of(rights, state, about),
         leases: leases
             .iter()
             .filter_map(|it| visible::lease(rights, state, it))

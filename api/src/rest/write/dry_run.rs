@@ -122,6 +122,11 @@ impl DryRun {
         );
         let (outcome, changes) = applied
             .ok_or_else(|| Problem::new(Code::Internal, "the write could not be encoded"))?;
+        for change in &changes {
+            if let Subject::Object(object) = &change.subject {
+                app.cluster.read(|state| copy.copy_leases_of(state, object));
+            }
+        }
         progress.changes.insert(outcome.revision, changes);
         if outcome.result.is_err() && progress.changes.values().all(Vec::is_empty) {
             // The request may try again, with objects that are newer than this copy.

@@ -1,6 +1,6 @@
 //! The interfaces that netplan settings declare, as far as DHCP and DNS need them.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
 use ipnet::IpNet;
@@ -12,6 +12,10 @@ use crate::Mac;
 /// Settings with more values than this are not read, because `State::apply` reads them and some steps take quadratic
 /// time. A hypervisor with 200 VLANs and their bridges has about 2,500.
 const VALUES_MAX: usize = 4096;
+
+/// The most NICs and static addresses of settings that are read. Each packet and each query of the machine looks at them.
+const NICS_MAX: usize = 128;
+const ADDRESSES_MAX: usize = 256;
 
 /// How many interfaces can stand on a NIC: a bond, a VLAN, a bridge and another VLAN.
 const LAYERS_MAX: usize = 4;
@@ -46,8 +50,8 @@ pub struct DeclaredInterface {
     pub addresses: Vec<IpNet>,
     /// Whether it asks for an IPv4 address.
     pub uses_dhcp: bool,
-    /// Whether it has a static default route in the main table.
-    pub has_default_route: bool,
+    /// Whether it has a static default route in the main table, for IPv4 and for IPv6.
+    has_default_routes: [bool; 2],
 }
 
 /// The interfaces of one value of the param `network`. It has none if the value is not understood.
@@ -76,7 +80,28 @@ impl DeclaredNetwork {
                 interfaces.insert(name.clone(), DeclaredInterface::of(kind, fields));
             }
         }
-        Self { interfaces }
+        let mut network = Self { interfaces };
+        network.tidy_members();
+        let nics = network.interfaces.values();
+        let nics = nics.filter(|interface| interface.kind == InterfaceKind::Nic);
+        let is_too_large = nics.count() > NICS_MAX || network.addresses().count() > ADDRESSES_MAX;
+        if is_too_large {
+            Self::default()
+        } else {
+            network
+        }
+    }
+
+    /// Leaves out the members that do not exist, and gives a port to only one bond or bridge. No OS takes others.
+    fn tidy_members(&mut self) {
+        let names: BTreeSet<String> = self.interfaces.keys().cloned().collect();
+        let mut ports = BTreeSet::new();
+        for interface in self.interfaces.values_mut() {
+            let is_vlan = interface.kind == InterfaceKind::Vlan;
+            interface
+                .members
+                .retain(|name| names.contains(name) && (is_vlan || ports.insert(name.clone())));
+        }
     }
 
     /// All static addresses.
@@ -90,6 +115,14 @@ impl DeclaredNetwork {
         self.interfaces
             .values()
             .any(|interface| interface.uses_dhcp)
+    }
+
+    /// The first of [`Self::nics_below`], without a look at the others.
+    pub fn first_nic<'a>(&'a self, top: &'a DeclaredInterface) -> Option<&'a DeclaredInterface> {
+        let below = |upper: &&DeclaredInterface| self.interfaces.get(upper.members.first()?);
+        std::iter::successors(Some(top), below)
+            .take(LAYERS_MAX + 1)
+            .find(|interface| interface.kind == InterfaceKind::Nic)
     }
 
     /// The NICs that an interface is built on, or the interface itself if it is one.
@@ -113,11 +146,23 @@ impl DeclaredNetwork {
 }
 
 impl DeclaredInterface {
+    /// Whether it has a static default route for the family of this address.
+    pub fn has_default_route_for(&self, address: IpAddr) -> bool {
+        let [for_ipv4, for_ipv6] = self.has_default_routes;
+        if address.is_ipv4() {
+            for_ipv4
+        } else {
+            for_ipv6
+        }
+    }
+
     fn of(kind: InterfaceKind, fields: &Value) -> Self {
         let mac = |value: &Value| Mac::in_octets(value.as_str()?);
         let ports = fields["interfaces"].as_array().into_iter().flatten();
         let members = ports.chain([&fields["link"]]).filter_map(Value::as_str);
-        let mut routes = fields["routes"].as_array().into_iter().flatten();
+        let routes = fields["routes"].as_array().into_iter().flatten();
+        let has_default_route =
+            |is_ipv6| routes.clone().any(|route| is_default_route(route, is_ipv6));
         Self {
             kind,
             members: members.map(str::to_owned).collect(),
@@ -128,14 +173,16 @@ impl DeclaredInterface {
                 .filter(|prefix| is_reachable(prefix.addr()))
                 .collect(),
             uses_dhcp: fields["dhcp4"] == true,
-            has_default_route: routes.any(is_default_route),
+            has_default_routes: [false, true].map(has_default_route),
         }
     }
 }
 
-fn is_default_route(route: &Value) -> bool {
-    let is_to_all = matches!(route["to"].as_str(), Some("default" | "0.0.0.0/0" | "::/0"));
-    is_to_all && route.get("table").is_none()
+fn is_default_route(route: &Value, is_ipv6: bool) -> bool {
+    let [to, via] = ["to", "via"].map(|key| route[key].as_str().unwrap_or_default());
+    matches!(to, "default" | "0.0.0.0/0" | "::/0")
+        && (to.contains(':') || via.contains(':')) == is_ipv6
+        && route.get("table").is_none()
 }
 
 fn is_reachable(address: IpAddr) -> bool {

@@ -50,6 +50,13 @@ impl DryRunState {
         self.0.index_lease(address, from.lease(address).cloned());
     }
 
+    /// Adds the leases of the static addresses that an object of the copy sets, for the warnings about them.
+    pub fn copy_leases_of(&mut self, from: &State, object: &Object) {
+        for address in self.0.static_addresses_in(object) {
+            self.copy_lease(from, address);
+        }
+    }
+
     /// Goes on as if no machine were being installed.
     pub fn forget_installs(&mut self) {
         self.0.installs.clear();

@@ -10,6 +10,10 @@ pub use conflicts::{AddressConflict, AddressRival};
 pub(super) use index::NetworkIndex;
 pub use index::NetworkSource;
 
+use std::net::IpAddr;
+
+use ipnet::IpNet;
+
 use crate::netplan::{DeclaredInterface, DeclaredNetwork, InterfaceKind};
 use crate::state::table::State;
 use crate::{Feature, Mac, Machine, Timestamp};
@@ -30,6 +34,8 @@ pub struct MachineInterface<'a> {
     pub members: &'a [String],
     /// Its addresses, the best one first.
     pub addresses: Vec<MachineAddress<'a>>,
+    /// Its static addresses that do not count now.
+    pub unused: Vec<IpAddr>,
 }
 
 impl State {
@@ -49,6 +55,7 @@ impl State {
                 mac: self.mac_of_nic(machine, interface),
                 members: &interface.members,
                 addresses: Vec::new(),
+                unused: interface.addresses.iter().map(IpNet::addr).collect(),
             })
             .collect();
         self.add_other_nics(machine, &mut interfaces);
@@ -62,6 +69,7 @@ impl State {
                 None => interface.mac == mac,
             });
             if let Some(owner) = owner {
+                owner.unused.retain(|unused| *unused != address.address);
                 owner.addresses.push(address);
             }
         }
@@ -81,6 +89,7 @@ impl State {
                 mac: Some(mac),
                 members: &[],
                 addresses: Vec::new(),
+                unused: Vec::new(),
             });
         }
     }
@@ -117,6 +126,8 @@ impl State {
                 .find(|members| members.contains(&mac))
         };
         let mut partners = members().unwrap_or_default();
+        partners.sort_unstable();
+        partners.dedup();
         partners.retain(|member| *member != mac);
         partners
     }
@@ -194,6 +205,32 @@ impl State {
             .find_map(|source| self.networks.get(&source))?;
         let hook = self.plain_param(Some(machine), self.install_param(NETWORK_HOOK));
         hook.is_none_or(|hook| hook == "").then_some(found)
+    }
+
+    /// A bond and one of its members that is none of the machine's NICs, while one of these is in no interface. The member
+    /// is probably that NIC, under a name that is not discovered or a MAC that was replaced.
+    pub fn unknown_bond_member<'a>(&'a self, machine: &Machine) -> Option<(&'a str, &'a str)> {
+        let (_, network) = self
+            .network_of(machine)
+            .filter(|(_, network)| network.uses_dhcp())?;
+        let own_mac = |nic: &DeclaredInterface| {
+            self.mac_of_nic(machine, nic)
+                .filter(|mac| machine.macs.contains(mac))
+        };
+        let declared: Vec<Mac> = network.interfaces.values().filter_map(own_mac).collect();
+        if machine.macs.len() < 2 || machine.macs.iter().all(|mac| declared.contains(mac)) {
+            return None;
+        }
+        let interfaces = network.interfaces.iter();
+        let mut bonds = interfaces.filter(|(_, interface)| interface.kind == InterfaceKind::Bond);
+        bonds.find_map(|(name, bond)| {
+            let is_unknown =
+                |member: &&String| network.interfaces.get(*member).and_then(own_mac).is_none();
+            Some((
+                name.as_str(),
+                bond.members.iter().find(is_unknown)?.as_str(),
+            ))
+        })
     }
 
     /// The names of the interfaces that the param `network` of a machine matches by this MAC, or gives it to.

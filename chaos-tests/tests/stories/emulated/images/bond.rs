@@ -1,8 +1,9 @@
 //! A machine that boots on the second port of its bond.
 
 mod long {
-    use anyhow::Result;
+    use anyhow::{Result, ensure};
     use muster_chaos::lab::machine::{Firmware, VIRTIO};
+    use serde_json::Value;
 
     use crate::MAC;
     use crate::emulated::images::{SET_UP, STEP, Site, has_all};
@@ -53,14 +54,12 @@ machine: web1
             let found = site.ssh("root@10.77.0.50", "ip address show bond0")?;
             has_all(&found, &[FIRST, "10.77.0.50/24"])?;
 
-            let shown = site
+            let shown: Value = site
                 .cluster
                 .cli(&["machines", "interfaces", "web1"])?
-                .ok()?;
-            has_all(
-                &shown.stdout,
-                &["left,right", "10.77.0.50 (lease, primary)"],
-            )
+                .json()?;
+            ensure!(shown["primary_address"] == "10.77.0.50", "{shown:#}");
+            Ok(())
         })
     }
 }

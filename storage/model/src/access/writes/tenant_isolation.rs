@@ -116,7 +116,9 @@ impl Check<'_> {
         };
         let reservation = self.state.get::<Reservation>(&text);
         let mut expected = self.state.expected_at(&text).into_iter();
+        let mut with_static = self.state.machines_assigned(address.into());
         is_used
+            || with_static.any(|machine| !self.writes(machine))
             || reservation.is_some_and(|it| !self.is_own_reservation(it, cards))
             || self.is_foreign_controller(&text, None)
             || expected.any(|it| it.address == Some(address) && !self.writes_expected(it))

@@ -171,6 +171,14 @@ impl State {
                 current: record.revision,
             });
         }
+        // If the OS has not made the bond, another member may still use the address.
+        if record
+            .object
+            .mac
+            .is_some_and(|mac| !self.bond_partners(mac).is_empty())
+        {
+            return Ok(Effect::Ended(0));
+        }
         self.give_back(context, address);
         Ok(Effect::Ended(1))
     }

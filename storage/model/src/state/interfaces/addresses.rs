@@ -4,10 +4,14 @@ use std::net::{IpAddr, Ipv4Addr};
 
 use ipnet::IpNet;
 
+use super::NetworkSource;
 use crate::netplan::{DeclaredNetwork, InterfaceKind};
 use crate::state::dns::host_names::first_label;
 use crate::state::table::State;
 use crate::{Feature, LOCAL, Mac, Machine, Timestamp, Zone};
+
+/// The most machines with one static address that are looked at. A claim can give it to a thousand.
+const SHARERS_MAX: usize = 8;
 
 /// Where a machine has an address from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -223,25 +227,27 @@ impl State {
         machine: &Machine,
         network: &'a DeclaredNetwork,
     ) -> Vec<(&'a str, IpNet, bool)> {
+        let mut ranked = Vec::new();
         let interfaces = network.interfaces.iter();
-        let mut interfaces: Vec<_> = interfaces
-            .filter(|(_, interface)| !interface.addresses.is_empty())
-            .collect();
-        interfaces.sort_by_cached_key(|(_, interface)| {
-            let macs = self.own_macs_of(machine, network, interface);
-            let position = machine.macs.iter().position(|mac| macs.contains(mac));
+        for (name, interface) in interfaces.filter(|(_, found)| !found.addresses.is_empty()) {
+            let nic = network.first_nic(interface);
+            let mac = nic.and_then(|nic| self.mac_of_nic(machine, nic));
+            let position = machine.macs.iter().position(|own| Some(*own) == mac);
             let is_tagged = interface.kind == InterfaceKind::Vlan;
-            let position = position.unwrap_or(usize::MAX);
-            (!interface.has_default_route, position, is_tagged)
-        });
-        let mut prefixes = Vec::new();
-        for (name, interface) in interfaces {
-            let own = interface.addresses.iter();
-            prefixes
-                .extend(own.map(|prefix| (name.as_str(), *prefix, interface.has_default_route)));
+            for prefix in &interface.addresses {
+                let has_route = interface.has_default_route_for(prefix.addr());
+                let is_ipv6 = prefix.addr().is_ipv6();
+                let rank = (
+                    is_ipv6,
+                    !has_route,
+                    position.unwrap_or(usize::MAX),
+                    is_tagged,
+                );
+                ranked.push((rank, (name.as_str(), *prefix, has_route)));
+            }
         }
-        prefixes.sort_by_key(|(_, prefix, _)| prefix.addr().is_ipv6());
-        prefixes
+        ranked.sort_by_key(|(rank, _)| *rank);
+        ranked.into_iter().map(|(_, found)| found).collect()
     }
 
     fn is_in_subnet(&self, address: IpAddr) -> bool {
@@ -251,20 +257,44 @@ impl State {
         }
     }
 
-    /// The machine whose name belongs to an address that an operator has given it, and that nothing else has.
+    /// The machines that an operator has given this static address.
+    pub fn machines_assigned(&self, address: IpAddr) -> impl Iterator<Item = &Machine> {
+        let sources = self.networks.sources_of(address);
+        sources
+            .filter(|source| !self.networks.is_of_tenant(source))
+            .flat_map(|source| self.machines_of_network(source))
+    }
+
+    /// The one machine that has this static address now. A tenant's counts only if no operator's has it.
+    pub fn machine_with_static(&self, address: IpAddr, now: Timestamp) -> Option<&Machine> {
+        let sources = self.networks.sources_of(address);
+        let mut machines = sources
+            .flat_map(|source| self.machines_of_network(source))
+            .take(SHARERS_MAX)
+            .filter(|machine| self.static_addresses_of(machine, now).contains(&address));
+        machines.next().filter(|_| machines.next().is_none())
+    }
+
+    /// The machine whose name belongs to an address: an operator has given it to that one, and nothing else has it.
     pub(in crate::state) fn machine_at_static(
         &self,
         address: IpAddr,
         now: Timestamp,
     ) -> Option<&Machine> {
-        let sources = self.networks.sources_of(address);
-        let machine = sources
-            .filter(|source| !self.networks.is_of_tenant(source))
-            .find_map(|source| self.machines_of_network(source).next())?;
+        let mut machines = self.machines_assigned(address);
+        let machine = machines.next().filter(|_| machines.next().is_none())?;
         let is_named = |found: &MachineAddress<'_>| found.address == address && found.is_named;
         (self.machine_addresses(machine, now).iter().any(is_named)
             && self.dynamic_rival(Some(machine), address, now).is_none())
         .then_some(machine)
+    }
+
+    /// Whether a machine has its param `network` from its claim.
+    pub fn has_network_of_claim(&self, machine: &Machine) -> bool {
+        matches!(
+            self.network_of(machine),
+            Some((NetworkSource::Claim(..), _))
+        )
     }
 
     /// Whether an install gives this machine a static address.

@@ -44,7 +44,10 @@ impl State {
             return Vec::new();
         }
         match object {
-            Object::Machine(machine) => self.address_conflicts_of(machine),
+            // A new machine has got its UUID only in the state.
+            Object::Machine(written) => self
+                .machine(&written.name)
+                .map_or_else(Vec::new, |machine| self.address_conflicts_of(machine)),
             Object::Reservation(reservation) => self
                 .conflict_of_reservation(reservation)
                 .into_iter()
@@ -101,7 +104,9 @@ impl State {
         let is_of_operator = |source: &NetworkSource| !self.networks.is_of_tenant(source);
         // A listed server may be any machine, so an operator is not warned of it. But it is not a tenant's.
         let is_server = matches!(address, IpAddr::V4(address) if self.is_listed_server(address));
+        let bmcs = self.machines_controlled_at(&address.to_string(), "");
         is_server
+            || !bmcs.is_empty()
             || self.dynamic_rival(Some(machine), address, now).is_some()
             || self
                 .static_rival(Some(machine), address, is_of_operator)

@@ -3,7 +3,7 @@
 //! Only the marks of tenants are stored. All else is an index over the objects and the claims.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::net::IpAddr;
+use std::net::{IpAddr, Ipv4Addr};
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
@@ -316,12 +316,36 @@ impl State {
         }
     }
 
+    /// A machine stores the outputs of a job, so there the job's user counts.
     fn hands_out_addresses(&self, context: Context<'_>) -> bool {
-        self.rights_of_actor(context.actor).is_none_or(|rights| {
-            [Scope::MACHINES, ObjectKind::Reservation.into()]
-                .into_iter()
-                .any(|scope| rights.may(Verb::Write, &Target::all(scope)))
+        let user = match context.actor.0.strip_prefix("machine:") {
+            Some(uuid) => uuid.parse().ok().and_then(|machine| {
+                let (job, _) = self.job(self.open_run(machine)?.job)?;
+                Some(self.user_of_job(job))
+            }),
+            None => Some(context.actor),
+        };
+        user.is_some_and(|user| {
+            self.rights_of_actor(user).is_none_or(|rights| {
+                [Scope::MACHINES, ObjectKind::Reservation.into()]
+                    .into_iter()
+                    .any(|scope| rights.may(Verb::Write, &Target::all(scope)))
+            })
         })
+    }
+
+    /// The static IPv4 addresses that an object sets.
+    pub(in crate::state) fn static_addresses_in(&self, object: &Object) -> Vec<Ipv4Addr> {
+        let source = NetworkSource::of_object(object);
+        let addresses = source
+            .iter()
+            .flat_map(|source| self.networks.addresses(source));
+        addresses
+            .filter_map(|address| match address {
+                IpAddr::V4(address) => Some(address),
+                IpAddr::V6(_) => None,
+            })
+            .collect()
     }
 
     /// The machines that have their param `network` from this source.

@@ -46,13 +46,10 @@ impl State {
 
     /// An installer has started, or has reported.
     pub(in crate::state) fn note_install(&mut self, install: &Install, contents: DiskContents) {
-        let machine = self.machine_with_uuid(install.machine);
-        let disk = DiskState {
-            has_static_addresses: contents == DiskContents::Os
-                && machine.is_some_and(|machine| self.installs_static_addresses(machine)),
-            ..written(contents, Some(&install.bootenv), self.time())
-        };
-        self.set_disk(install.machine, disk);
+        self.set_disk(
+            install.machine,
+            written(contents, Some(&install.bootenv), self.time()),
+        );
     }
 
     /// The script of a step has started, or has succeeded.
@@ -102,6 +99,11 @@ impl State {
         if disk.contents == DiskContents::PartlyWritten {
             disk.former_os = known.disk.os().map(str::to_owned).or(known.disk.former_os);
         }
+        // For an install from before schema 8, the param as it is now is the best guess.
+        disk.has_static_addresses = disk.contents == DiskContents::Os
+            && self
+                .machine_with_uuid(machine)
+                .is_some_and(|machine| self.installs_static_addresses(machine));
         self.put_lifecycle(Lifecycle { disk, ..known });
     }
 
