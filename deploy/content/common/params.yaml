@@ -308,8 +308,8 @@ schema:
 kind: param
 name: network
 description: >-
-  The network of the installed system, as netplan version 2: ethernets, bonds, bridges and vlans. Without it, the system
-  uses DHCP.
+  The network of the installed system, as netplan version 2: ethernets, bonds, bridges and vlans. InfiniBand ports are
+  among the ethernets. Without it, the system uses DHCP.
 schema:
   examples:
     - ethernets:
@@ -347,6 +347,9 @@ schema:
           storage: {id: 20, link: br0, mtu: "9000", addresses: ["2001:db8::10/64"], gateway6: "2001:db8::1"}
     - ethernets:
         lan: {match: {name: "en*"}, dhcp4: true, dhcp4-overrides: {use-dns: false}, accept-ra: false}
+    - ethernets:
+        eno1: {dhcp4: true}
+        ib0: {addresses: [198.51.100.10/24]}
   # Muster checks the settings, and gives them to templates, in one spelling.
   format: netplan
   type: object
@@ -376,6 +379,7 @@ schema:
             addresses: {type: array, items: {$ref: "#/$defs/prefix"}}
             routes: {type: array, items: {$ref: "#/$defs/route"}}
             nameservers: {$ref: "#/$defs/nameservers"}
+            routing-policy: {type: array}
             # Only systems with netplan have these: see common/network-checks.
             accept-ra: {type: boolean}
             dhcp4-overrides: {type: object}
@@ -383,7 +387,7 @@ schema:
             ipv6-mtu: {}
             ipv6-privacy: {}
             link-local: {type: array}
-            routing-policy: {type: array}
+          infiniband-mode: {enum: [datagram, connected]}
           set-name: *name
           wakeonlan: {type: boolean}
           match:
@@ -391,7 +395,10 @@ schema:
             minProperties: 1
             additionalProperties: false
             properties:
-              macaddress: {$ref: "#/$defs/mac"}
+              macaddress:
+                description: a MAC with colons, or the 20 bytes of an InfiniBand port
+                type: string
+                pattern: '^[0-9A-Fa-f]{2}(:[0-9A-Fa-f]{2}){5}((:[0-9A-Fa-f]{2}){14})?$'
               name: {description: the name of a card, type: string, pattern: '^[A-Za-z*][A-Za-z0-9_.*?\[\]-]*$'}
               driver: {}
     bonds:

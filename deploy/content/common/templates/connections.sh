@@ -3,6 +3,9 @@
 {%- set bonds = params.network.bonds | default(value={}) -%}
 {%- set vlans = params.network.vlans | default(value={}) -%}
 {%- set bridges = params.network.bridges | default(value={}) -%}
+{%- set infiniband %}{% include "common/infiniband" %}{% endset -%}
+{%- set infiniband = infiniband | from_yaml -%}
+{%- if infiniband %}{% include "common/infiniband.sh" %}{% endif -%}
 profiles=etc/NetworkManager/system-connections
 mkdir -p $profiles etc/NetworkManager/conf.d
 rm -f $profiles/*.nmconnection etc/sysconfig/network-scripts/ifcfg-*

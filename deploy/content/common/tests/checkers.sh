@@ -4,6 +4,7 @@
 set -eEuo pipefail
 shopt -s nullglob
 . "${BASH_SOURCE[0]%/*}/machine.sh"
+. "${BASH_SOURCE[0]%/*}/infiniband.sh"
 system=$1
 shift
 trap 'echo "${rendering:-}: failed: $BASH_COMMAND" >&2' ERR
@@ -59,6 +60,7 @@ check_initrd_network() {
     [ "$(sed -n "/^\[$family\]/,/^\$/p" initrd/* | grep -cE '^method=(auto|manual)')" = 1 ]
     [[ $1 != *-ipv6-vlan ]] || has_lines initrd/vlan20.nmconnection address1=2001:db8:20::10/64,2001:db8:20::1 \
         'dns=2001:db8:20::53;' route1=2001:db8:30::/48,fe80::2
+    [[ $1 != *-infiniband-installer ]] || has_lines initrd/ibp2s0.nmconnection type=infiniband slave-type=bond
     [[ $1 = *-trunk ]] || return 0
     has_lines initrd/nic0.nmconnection slave-type=bond
     has_lines initrd/nic1.nmconnection slave-type=bond

@@ -79,6 +79,8 @@ wrong:
   packages: [["%end"], [--force]]
   network:
     - {ethernets: {lan: {dhcp: true}}}
+    - {ethernets: {ib0: {infiniband-mode: reliable}}}
+    - {ethernets: {ib0: {match: {macaddress: "00:02:c9:03:00:31:78:f2"}}}}
     - {ethernets: {lan: {match: {macaddress: "52:54:00:00:00:01"}, gateway4: router}}}
     - {ethernets: {lan: {match: {macaddress: "52:54:00:00:00:01"}, addresses: [192.0.2.300/24]}}}
   install-interface: [two words]

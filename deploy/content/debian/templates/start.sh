@@ -35,7 +35,9 @@ name_cards() {
     done
     unknown=$(sed -n 's/.*@\([0-9a-f:]\{17\}\)@.*/\1/p' $files/interfaces | sort -u)
     {%- if params.network and not params["network-hook"] %}
-    {%- for card in params.network.ethernets | values %}{% if not card.match.macaddress %}
+    {#- The installer has no IPoIB, so it does not see InfiniBand ports. #}
+    {%- set infiniband %}{% include "common/infiniband" %}{% endset %}
+    {%- for id, card in params.network.ethernets %}{% if not card.match.macaddress and id not in infiniband | from_yaml %}
     [ -e /sys/class/net/{{ card.match.name | shell }} ] || unknown="$unknown "{{ card.match.name | shell }}
     {%- endif %}{% endfor %}
     {%- endif %}

@@ -2,6 +2,8 @@
 {% set user = params["admin-user"] | default(value="root") -%}
 {% set packages = params.packages | default(value=[]) -%}
 {% set clocks = [name for name in packages if name in ["chrony", "ntp", "ntpsec", "openntpd"]] -%}
+{% set infiniband %}{% include "common/infiniband" %}{% endset -%}
+{% set infiniband = infiniband | from_yaml -%}
 {% include "common/boot-order.sh" %}
 # The installer would stop at a source of updates that it cannot reach, as at a site with only its own mirror.
 stage_sources() {
@@ -92,6 +94,13 @@ run_late_script() {
     rm -f /target/root/install-late
 }
 
+{% if infiniband -%}
+{% set script %}{% include "common/infiniband.sh" %}{% endset -%}
+write_infiniband() {
+    (cd /target && sh -ec {{ script | trim | shell }}) || fail "Cannot write the settings of InfiniBand."
+}
+
+{% endif -%}
 stage_system() {
     {%- if params["install-passphrase"] and params["install-layout-hook"] %}
     grep -q '^[^#]' /target/etc/crypttab || fail "Param install-passphrase is set, but the layout of install-layout-hook encrypts nothing."
@@ -129,6 +138,9 @@ stage_system() {
     muster_notes=$files/notes
     muster_boot_order with_efi_variables
     [ ! -s $files/interfaces ] || must cp $files/interfaces /target/etc/network/interfaces
+    {%- if infiniband %}
+    write_infiniband
+    {%- endif %}
     {%- if params["install-agent"] and agent is defined %}
     unasked sh -c {{ agent.install | shell }} || fail "The agent of param install-agent could not be installed: status $?."
     {%- endif %}

@@ -67,6 +67,21 @@ check_signatures() {
     rm -r "$GNUPGHOME" "$root/usr/bin/gpgv"
 }
 
+# The installer sees only the Ethernet NICs.
+check_infiniband() {
+    steps "$1" 'cp /files/interfaces $files; name_cards; write_infiniband'
+    mkdir -p "$root"/sys/class/net/{ibft0,roce0,roce1}
+    echo 52:54:00:00:00:01 | tee "$root"/sys/class/net/{ibft0,roce0,roce1}/address >/dev/null
+    inside steps >&2
+    rm -r "$root/sys/class/net"
+    check_ipoib "$root/target"
+    check_ifupdown "$1/interfaces"
+}
+
+for rendering; do
+    [[ $rendering != *-infiniband ]] || check_infiniband "$rendering"
+done
+
 steps "$1" stage_disks
 check_stops cancelled steps
 for rendering; do

@@ -57,6 +57,10 @@ for rendering; do
     [ ! -s "$rendering/encryption" ] || grep -qFf "$rendering/encryption" "$root/tmp/muster/disks.ks"
 
     [[ $rendering != *-own-sources ]] || check_own_sources
+    if [[ $rendering = *-infiniband ]]; then
+        check_ipoib "$root/mnt/sysroot"
+        check_ipoib_profiles "$root/mnt/sysroot/etc/NetworkManager/system-connections"
+    fi
     if grep -q '"keep":true' "$rendering/params.json"; then
         grep -qx 'ignoredisk --only-use=sda,sdb' "$made.efi"
         check_kept_disk pre mnt/sysroot

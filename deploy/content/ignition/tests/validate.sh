@@ -167,11 +167,23 @@ check_own_sources() {
     check_stops early-fails "$rendering/install.sh"
 }
 
+check_infiniband() {
+    unpack "$rendering/config.ign"
+    if [ "$os" = flatcar ]; then
+        check_ipoib unpacked networkd
+        has_lines unpacked/etc/systemd/network/50-muster-ib0.800a.network Name=ibport0.800a
+        check_networkd unpacked/etc/systemd/network
+    else
+        check_ipoib unpacked
+        check_ipoib_profiles "$root/target"
+    fi
+}
+
 for rendering; do
     check_ignition "$rendering/live.ign"
     check_ignition "$rendering/config.ign"
     if [[ $os = fedora-coreos && $rendering = *-install-interface ]]; then check_initrd_network "$rendering"; fi
-    is_new "$rendering/install.sh" || [[ $rendering = *-full ]] || continue
+    is_new "$rendering/install.sh" || [[ $rendering = *-full || $rendering = *-infiniband ]] || continue
     live_os efi
     check_installed
     check_boot_entries
@@ -179,6 +191,7 @@ for rendering; do
     if grep -q ifname=nic1 "$rendering/kernel-args"; then grep -q append-karg=ifname=nic1 "$root/commands"; fi
     for profile in "$root"/target/*.nmconnection; do check_connection "$profile"; done
     [[ $rendering != *-full ]] || check_full
+    [[ $rendering != *-infiniband ]] || check_infiniband
     [[ $rendering != *-own-sources ]] || check_own_sources
 done
 if [ "$os" = flatcar ]; then echo "\`ignition-validate\`"; else echo "\`ignition-validate\`, \`nmcli\`"; fi

@@ -1,8 +1,20 @@
 {#- What cloud-init cannot set in the same way in all distributions. It runs once, before packages are installed. -#}
 {%- set arguments %}{% include "common/kernel-args" %}{% endset %}
 {%- set mirrors = params.mirror | default(value={}) %}
+{%- set infiniband %}{% include "common/infiniband" %}{% endset %}
+{%- set infiniband = infiniband | from_yaml %}
+{%- if infiniband %}
+{% include "image/infiniband.sh" %}
+{%- endif %}
 {%- if params.network and not params["network-hook"] and not medium.facts.suite %}
 {% include "image/network-manager.sh" %}
+{%- endif %}
+{%- if infiniband %}
+{#- The image may have loaded the module before it had the rules. #}
+udevadm control --reload
+udevadm trigger --action=add --subsystem-match=net --attr-match=type=32
+udevadm trigger --action=add --subsystem-match=pci --property-match=DRIVER=mlx4_core
+modprobe ib_ipoib || echo "InfiniBand stays down, because the image lacks the module ib_ipoib" >&2
 {%- endif %}
 {%- if medium.facts.suite and mirrors.image %}
 echo deb {{ mirrors.image | shell }} {{ medium.facts.suite | shell }} main non-free-firmware >/etc/apt/sources.list

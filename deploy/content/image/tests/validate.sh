@@ -24,6 +24,24 @@ check_rhel_network() {
     has_lines "$root/commands" 'connection reload'
 }
 
+# The image has netplan, and then NetworkManager instead.
+check_infiniband() {
+    machine infiniband
+    mkdir -p "$root/etc/cloud/cloud.cfg.d"
+    for program in netplan systemctl udevadm; do printf '#!/bin/sh\n' | install /dev/stdin "$root/bin/$program"; done
+    echo 'modprobe() { echo "modprobe $*" >>/commands; }' >>"$root/mocks"
+    as_json <"$1/user-data" | jq -r '"set -e", .bootcmd[0][-1]' >bootcmd
+    inside bootcmd >&2
+    has_lines "$root/commands" 'modprobe ib_ipoib'
+    check_ipoib "$root" networkd
+    checker readers/trixie 'cat >/tmp/config
+        cloud-init devel net-convert -p /tmp/config -k yaml -D rhel -O network-manager -d /tmp/root' <"$1/network-config" >&2
+    rm "$root/bin/netplan"
+    inside bootcmd >&2
+    check_ipoib "$root"
+    check_ipoib_profiles "$root/etc/NetworkManager/system-connections"
+}
+
 check_own_sources() {
     machine_for "$1" bios
     mkdir -p "$root/etc/apt/apt.conf.d"
@@ -124,6 +142,7 @@ check_stops cancelled choose-disk
 
 for rendering; do
     [[ $rendering != *-own-sources ]] || check_own_sources "$rendering"
+    [[ $rendering != *-infiniband ]] || check_infiniband "$rendering"
     [[ $rendering != *-root-archive ]] || { check_root_archive; check_unpacking; }
     if [[ $rendering = *-trunk ]]; then
         check_rhel_network "$rendering" sysconfig

@@ -28,6 +28,11 @@
   {%- set env = {"http_proxy": proxy, "https_proxy": proxy, "no_proxy": no_proxy, ...(settings.env or {})} -%}
   {%- set settings = {...settings, "env": env} -%}
 {%- endif -%}
+{%- set infiniband %}{% include "common/infiniband" %}{% endset -%}
+{%- set kernel = settings.kernel or {} -%}
+{%- if infiniband | from_yaml and "ib_ipoib" not in [module.name for module in kernel.modules or []] -%}
+  {%- set settings = {...settings, "kernel": {...kernel, "modules": [...(kernel.modules or []), {"name": "ib_ipoib"}]} } -%}
+{%- endif -%}
 {{ {...main, "machine": settings} | json }}
 {%- for document in others %}
 {%- if document.kind == "UnattendedInstallConfig" %}

@@ -34,6 +34,13 @@ network:
 END
 {%- endif %}
 chmod 600 netplan/50-muster.yaml
+{%- set has_netplan = true %}
+{%- set infiniband %}{% include "common/infiniband" %}{% endset %}
+{%- set infiniband = infiniband | from_yaml %}
+{%- if infiniband %}
+cd /target
+{% filter trim %}{% include "common/infiniband.sh" %}{% endfilter %}
+{%- endif %}
 {%- endif %}
 {%- set arguments %}{% include "common/kernel-args" %}{% endset %}
 {%- if '"' in arguments %}

@@ -30,6 +30,7 @@ json.dump(answers, sys.stdout)' <"$rendering/user-data" >answers.json
     jq -r '"#cloud-config", ."user-data"' answers.json >first-boot
     check_cloud_config first-boot
     for file in "$root"/target/etc/netplan/*; do check_netplan "$file"; done
+    [[ $rendering != *-infiniband ]] || check_ipoib "$root/target" networkd
 
     if grep -q '"keep":true' "$rendering/params.json"; then
         if grep nvme0n1 "$root/autoinstall.yaml" | grep path: >&2; then false; fi
