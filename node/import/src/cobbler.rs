@@ -7,6 +7,7 @@ mod blend;
 mod bootenvs;
 mod cards;
 mod cheetah;
+mod infiniband;
 mod network;
 mod own;
 mod source;

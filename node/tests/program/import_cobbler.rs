@@ -298,6 +298,7 @@ fn a_site_of_cobbler_2_is_imported_and_its_faults_are_named() {
         "eth0": {"mac_address": "52:54:00:00:28:01", "interface_type": "bridge_slave", "interface_master": "br0"},
         "br0": {"interface_type": "bridge", "bridge_opts": "stp=no", "static": 1, "ip_address": "10.77.0.9", "netmask": "255.255.255.0"},
         "eth0.20": {"static": 0},
+        "ib0": {"interface_type": "infiniband", "static": 1, "ip_address": "10.78.0.9", "netmask": "255.255.255.0"},
         "ipmi": {"mac_address": "52:54:00:00:28:02", "interface_type": "bmc", "ip_address": "127.0.0.2"},
     });
     let objects = [
@@ -393,6 +394,10 @@ fn a_site_of_cobbler_2_is_imported_and_its_faults_are_named() {
     assert_eq!(
         machine["params"]["network"]["bridges"]["br0"]["addresses"],
         json!(["10.77.0.9/24"])
+    );
+    assert_has(
+        &printed(&desk, "render one el/network.sh"),
+        &["type=infiniband", "address1=10.78.0.9/24", "ib_ipoib"],
     );
     let two = get(&desk, "machines get host-52-54-00-00-28-03");
     assert_eq!(two["profiles"][1], "jessie");

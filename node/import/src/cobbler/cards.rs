@@ -7,6 +7,7 @@ use muster_model::{Mac, is_host_name};
 use serde_json::{Map, Value, json};
 
 use super::blend::{Blend, field, field_text, is_on, value_of};
+use super::infiniband::{self, PortAddress};
 use crate::Import;
 use crate::machines::{self, Draft, Login};
 use crate::record::Record;
@@ -20,6 +21,8 @@ const READ: &str = "bonding bonding_master bonding_opts bridge_opts dns_name if_
 pub struct Card {
     pub name: String,
     pub record: Record,
+    /// Whether it is a port of InfiniBand, or a partition on one.
+    pub is_infiniband: bool,
 }
 
 impl Card {
@@ -32,12 +35,15 @@ impl Card {
             Some(Self {
                 name: name.clone(),
                 record: Record::of(node, &system.place)?,
+                is_infiniband: false,
             })
         };
-        fields
+        let mut cards: Vec<Self> = fields
             .iter()
             .filter_map(|it| card(&it.name, it.value.clone()))
-            .collect()
+            .collect();
+        infiniband::mark(&mut cards);
+        cards
     }
 
     /// What a template sees. Cobbler adds the fields that the file of an older version lacks.
@@ -76,6 +82,7 @@ impl Card {
     /// The list of netplan that has it.
     pub fn section(&self) -> &'static str {
         match self.kind().as_str() {
+            _ if self.is_infiniband => "ethernets",
             _ if self.name.contains('.') => "vlans",
             "bond" | "master" | "bonded_bridge_slave" => "bonds",
             "bridge" => "bridges",
@@ -90,13 +97,15 @@ impl Card {
     }
 }
 
-/// The MACs of a machine, with the card for its management first. Reserves the addresses.
+/// The MACs of a machine, with the card for its management first and InfiniBand last. Reserves the addresses.
 pub fn macs(import: &mut Import<'_>, system: &str, cards: &[Card], blend: &Blend) -> Vec<Mac> {
     let mut macs = Vec::new();
     let mut held = Vec::new();
-    for card in cards.iter().filter(|it| !it.text("mac_address").is_empty()) {
-        let place = &card.record.place;
-        let Some(mac) = site::mac(&card.text("mac_address"), place, &mut import.report) else {
+    let mut with_mac: Vec<&Card> = cards.iter().collect();
+    with_mac.retain(|card| !card.text("mac_address").is_empty());
+    with_mac.sort_by_key(|card| card.is_infiniband);
+    for card in with_mac {
+        let Some(mac) = mac_of(card, &mut import.report) else {
             continue;
         };
         if card.kind() != "bmc" && !macs.contains(&mac) {
@@ -122,6 +131,24 @@ pub fn macs(import: &mut Import<'_>, system: &str, cards: &[Card], blend: &Blend
         }
     }
     macs
+}
+
+fn mac_of(card: &Card, report: &mut Report) -> Option<Mac> {
+    match PortAddress::of(card) {
+        Some(address) => Some(address.mac()),
+        None => site::mac(&card.text("mac_address"), &card.record.place, report),
+    }
+}
+
+/// Whether dhcpd.conf has this reservation. Cobbler writes the address of InfiniBand there as a client identifier.
+fn is_reserved_by_id(import: &Import<'_>, card: &Card, address: Ipv4Addr) -> bool {
+    PortAddress::of(card).is_some_and(|port| {
+        let hosts = import.dhcp.hosts.iter();
+        hosts
+            .filter(|host| host.addresses.contains(&address))
+            .filter_map(|host| host.owner.client_id.as_ref())
+            .any(|id| id.0.ends_with(port.guid()))
+    })
 }
 
 /// The interface whose address a card asks for: itself, its bond, or the bridge of that.
@@ -153,6 +180,9 @@ fn reserve(
         let text = "This is no IPv4 address, and is not reserved.";
         return import.report.old_server_refuses(&place, &address, text);
     };
+    if is_reserved_by_id(import, card, address) {
+        return import.report.used(&place);
+    }
     let mut names = vec![holder.text("dns_name")];
     if card.kind() != "bmc" {
         names.push(blend.text("hostname"));

@@ -8,6 +8,7 @@ use serde_json::{Map, Value, json};
 
 use super::blend::{Blend, field, field_texts, is_on};
 use super::cards::Card;
+use super::infiniband::PortAddress;
 use crate::report::Report;
 
 /// In the order of the numbers that Linux also takes for them.
@@ -68,7 +69,7 @@ fn is_plain(card: &Card) -> bool {
     let has_more = ["mtu", "static_routes"]
         .iter()
         .any(|it| field(&card.record, it).is_some());
-    card.section() == "ethernets" && !is_static(card) && !has_more
+    card.section() == "ethernets" && !card.is_infiniband && !is_static(card) && !has_more
 }
 
 /// One interface. It takes the gateway of the system if it reaches it.
@@ -126,8 +127,8 @@ fn device(card: &Card, cards: &[&Card], report: &mut Report) -> Result<Link, Pro
     {
         return Err("Linux takes no such name for an interface");
     }
-    if card.kind() == "infiniband" {
-        return Err("it cannot describe InfiniBand");
+    if card.is_infiniband {
+        return Ok(infiniband(card));
     }
     let members = cards.iter().filter(|it| it.master().as_ref() == Some(name));
     let members = Vec::from_iter(members.map(|it| it.name.as_str()));
@@ -160,6 +161,20 @@ fn device(card: &Card, cards: &[&Card], report: &mut Report) -> Result<Link, Pro
         }
     }
     Ok(link)
+}
+
+/// A port or a partition. A partition has the GUID of its port, so only its name tells them apart.
+fn infiniband(card: &Card) -> Link {
+    let mode = match is_on(&card.text("connected_mode")) {
+        true => "connected",
+        false => "datagram",
+    };
+    let mut link = Link::from_iter([("infiniband-mode".into(), mode.into())]);
+    if let Some(address) = PortAddress::of(card).filter(|_| !card.name.contains('.')) {
+        link.insert("match".into(), json!({"macaddress": address.with_colons()}));
+        link.insert("set-name".into(), card.name.as_str().into());
+    }
+    link
 }
 
 /// The routes of an interface. Its own gateway counts before that of the system.

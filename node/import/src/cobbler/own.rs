@@ -71,7 +71,9 @@ d-i preseed/late_command string {% include "cobbler/report" %}
 
 const NETWORK_LINES: &str = r#"{%- set host = params.hostname | default(value="") -%}
 {%- set all = params.network.ethernets if params.network else {} -%}
-{%- for name, card in all %}{% if card.addresses or card.dhcp4 -%}
+{#- Anaconda stops at a NIC that it does not find, and cannot find InfiniBand by its address. -#}
+{%- set plain = [name for name, card in all if (card.addresses or card.dhcp4) and not card["infiniband-mode"]] -%}
+{%- for name, card in all %}{% if name in plain -%}
 network --device={% if card.match and card.match.macaddress %}{{ card.match.macaddress }}{% else %}{{ name }}{% endif %} --onboot=on
 {%- if card.addresses and "." in card.addresses[0] %} --bootproto=static --ip={{ card.addresses[0] | split(pat="/") | first }}
 {{- " --netmask=" }}{{ card.addresses[0] | netmask }}
@@ -81,7 +83,7 @@ network --device={% if card.match and card.match.macaddress %}{{ card.match.maca
 {%- else %} --noipv4 --ipv6={{ card.addresses[0] }}
 {%- endif %}{% if host %} --hostname={{ host }}{% endif %}
 {% endif %}{% endfor -%}
-{%- if not [card for card in all | values if card.addresses or card.dhcp4] -%}
+{%- if not plain -%}
 network --bootproto=dhcp --onboot=on{% if host %} --hostname={{ host }}{% endif %}
 {% endif -%}
 "#;

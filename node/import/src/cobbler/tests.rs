@@ -4,8 +4,8 @@
 
 use std::fs;
 
-use muster_model::Object;
-use serde_json::json;
+use muster_model::{Machine, Object};
+use serde_json::{Value, json};
 
 use crate::{Imported, Kind, Options, Source};
 
@@ -152,4 +152,91 @@ fn each_card_of_a_bond_gets_its_address() {
         cards,
         Some(json!(["52:54:00:00:00:01", ["52:54:00:00:00:02"]]))
     );
+}
+
+const PORT: &str = "80:00:02:08:fe:80:00:00:00:00:00:00:00:02:c9:03:00:31:78:f2";
+
+/// Imports a system with these interfaces, and a dhcpd.conf with these hosts.
+fn with_interfaces(interfaces: &Value, hosts: &str) -> Imported {
+    let system = json!({"name": "m1", "profile": "web", "interfaces": interfaces});
+    let dhcpd = format!("subnet 10.0.0.0 netmask 255.255.0.0 {{\n}}\n{hosts}");
+    imported(&[
+        ("var/lib/cobbler/collections/distros/rocky.json", DISTRO),
+        ("var/lib/cobbler/collections/profiles/web.json", PROFILE),
+        (
+            "var/lib/cobbler/collections/systems/m1.json",
+            &system.to_string(),
+        ),
+        ("var/lib/cobbler/templates/web.ks", "text\n"),
+        ("var/lib/cobbler/dhcpd.conf", &dhcpd),
+        ("etc/cobbler/settings.yaml", "server: 10.0.0.2\n"),
+    ])
+}
+
+fn only_machine(imported: &Imported) -> &Machine {
+    let machine = imported.objects.iter().find_map(|object| match object {
+        Object::Machine(machine) => Some(machine),
+        _ => None,
+    });
+    machine.unwrap()
+}
+
+#[test]
+fn infiniband_is_imported_beside_ethernet() {
+    let member = |bond: &str| json!({"interface_type": "bond_slave", "interface_master": bond});
+    let interfaces = json!({
+        "ib0": {"interface_type": "infiniband", "mac_address": PORT.to_uppercase(), "connected_mode": true, "mtu": "65520",
+            "static": true, "ip_address": "10.0.8.5", "netmask": "255.255.255.0"},
+        "ib0.8001": {"mac_address": PORT},
+        "ibp1s0": member("bond1"),
+        "bond1": {"interface_type": "bond", "bonding_opts": "mode=1"},
+        "ibft0": member("bond0"),
+        "bond0": {"interface_type": "bond"},
+        "ibx": {"mac_address": "52:54:00:00:00:01"},
+    });
+    let imported = with_interfaces(&interfaces, "");
+    let machine = only_machine(&imported);
+    assert_eq!(
+        json!(machine.macs),
+        json!(["52:54:00:00:00:01", "00:02:c9:31:78:f2"])
+    );
+    let expected = json!({
+        "ethernets": {
+            "ib0": {"infiniband-mode": "connected", "match": {"macaddress": PORT}, "set-name": "ib0", "mtu": 65520,
+                "addresses": ["10.0.8.5/24"]},
+            "ib0.8001": {"infiniband-mode": "datagram", "dhcp4": true},
+            "ibp1s0": {"infiniband-mode": "datagram"},
+            "ibft0": {},
+            "ibx": {"match": {"macaddress": "52:54:00:00:00:01"}, "set-name": "ibx", "dhcp4": true},
+        },
+        "bonds": {
+            "bond0": {"interfaces": ["ibft0"], "parameters": {}, "dhcp4": true},
+            "bond1": {"interfaces": ["ibp1s0"], "parameters": {"mode": "active-backup"}, "dhcp4": true},
+        },
+    });
+    assert_eq!(machine.params.get("network"), Some(&expected));
+    let report = imported.report();
+    assert!(!report.contains(Kind::LeftOut.title()), "{report}");
+}
+
+#[test]
+fn the_address_of_an_infiniband_port_is_reserved_once() {
+    let interfaces = json!({"ib0": {"interface_type": "infiniband", "mac_address": PORT, "ip_address": "10.0.8.5"}});
+    let host = format!(
+        "host generic1 {{ option dhcp-client-identifier = {PORT}; fixed-address 10.0.8.5; }}"
+    );
+    for (hosts, mac) in [("", json!("00:02:c9:31:78:f2")), (&host, Value::Null)] {
+        let imported = with_interfaces(&interfaces, hosts);
+        let reserved = imported.objects.iter().filter_map(|object| match object {
+            Object::Reservation(host) => Some(json!([host.address, host.mac])),
+            _ => None,
+        });
+        assert_eq!(reserved.collect::<Vec<_>>(), [json!(["10.0.8.5", mac])]);
+        assert_eq!(
+            json!(only_machine(&imported).macs),
+            json!(["00:02:c9:31:78:f2"])
+        );
+        let report = imported.report();
+        assert!(!report.contains(Kind::LeftOut.title()), "{report}");
+    }
 }

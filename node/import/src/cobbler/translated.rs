@@ -56,6 +56,9 @@ pub fn of_card(card: &Card, network: &Value) -> Vec<&'static str> {
     if link.get("mtu").is_some() {
         fields.push("mtu");
     }
+    if link.get("infiniband-mode").is_some() {
+        fields.push("connected_mode");
+    }
     if link.is_object() && card.master().is_some() {
         fields.extend(["interface_master", "bonding_master"]);
     }
