@@ -88,9 +88,11 @@ suites=(
     isc-dhcp-server # servers whose leases Muster takes over, and gives back
     kea-dhcp4-server
     isc-dhcp-relay  # relays DHCPv6
+    radvd           # an IPv6 router beside the nodes
     dnsmasq-base
     tcpdump         # captures what they answer
     bind9-dnsutils  # dig
+    bind9           # takes the DNS updates of a zone
     grub-common     # makes boot loaders: another one for networks, and those of images that are installed
     grub-efi-amd64-bin # the parts of such boot loaders
     grub-pc-bin
@@ -224,7 +226,7 @@ fi
 "${install[@]}" -qq "${missing[@]}" >/dev/null
 # And this keeps them from starting when the system does. Those that ran before are left alone.
 if command -v systemctl >/dev/null; then
-    for pair in rsyslog:rsyslog openipmi:openipmi ipmitool:ipmievd webhook:webhook prometheus:prometheus etcd-server:etcd isc-dhcp-server:isc-dhcp-server isc-dhcp-relay:isc-dhcp-relay kea-dhcp4-server:kea-dhcp4-server nginx-light:nginx tftpd-hpa:tftpd-hpa; do
+    for pair in bind9:named rsyslog:rsyslog openipmi:openipmi ipmitool:ipmievd webhook:webhook prometheus:prometheus etcd-server:etcd isc-dhcp-server:isc-dhcp-server isc-dhcp-relay:isc-dhcp-relay kea-dhcp4-server:kea-dhcp4-server nginx-light:nginx tftpd-hpa:tftpd-hpa; do
         [[ " ${missing[*]} " != *" ${pair%:*} "* ]] || systemctl disable --quiet "${pair#*:}" || true
     done
 fi

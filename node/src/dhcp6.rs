@@ -1,16 +1,19 @@
 //! DHCPv6 (RFC 8415). An address follows from the prefix and the MAC, so every node gives the same answer, also without a
 //! quorum (ADR 37).
 //!
-//! [`message`] is the wire format, [`client`] says who asks, and [`decide`] and [`boot_url`] choose the answer. These are
-//! pure. `service` acts on an answer, and this file keeps the `sockets` open while the site has an IPv6 subnet.
+//! [`message`] is the wire format, [`client`] says who asks, and [`decide`], [`boot_url`] and [`subnet_options`] choose the
+//! answer. These are pure. `service` acts on an answer, and this file keeps the `sockets` open while the site has an IPv6
+//! subnet.
 
 pub mod boot_url;
 pub mod client;
+pub mod copied_duids;
 pub mod decide;
 pub mod message;
 mod peers;
 mod service;
 mod sockets;
+pub mod subnet_options;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, Ipv6Addr};
@@ -18,6 +21,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use muster_raft::Cluster;
+use muster_storage::model::RelayInterface;
 use parking_lot::{Mutex, RwLock};
 use serde::{Deserialize, Serialize};
 use tokio::task::coop::consume_budget;
@@ -27,6 +31,7 @@ use crate::dhcp::{self, Interfaces};
 use crate::ethernet::ipv6_addresses;
 use crate::gossip::Gossip as _;
 use crate::service_address;
+use copied_duids::SharedAddress;
 use peers::Listening;
 use service::Service;
 pub use service::describe;
@@ -71,6 +76,12 @@ pub struct Status {
     pub problems: Vec<String>,
     /// The link addresses that relays have named lately, and that are in no IPv6 subnet.
     pub unknown_links: Vec<Ipv6Addr>,
+    /// The interfaces that relays have named lately with a link-local address, and that no IPv6 subnet lists.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub unlisted_relays: Vec<RelayInterface>,
+    /// The addresses that two hosts with one DUID renew.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub shared_addresses: Vec<SharedAddress>,
 }
 
 /// The DHCPv6 service of a node. Clones share it.
@@ -95,9 +106,10 @@ impl Server {
 
     /// Where it listens, and what does not work.
     pub fn status(&self) -> Status {
-        let unknown_links = self.service.unknown_links();
         Status {
-            unknown_links,
+            unknown_links: self.service.unknown_links(),
+            unlisted_relays: self.service.unlisted_relays(),
+            shared_addresses: self.service.shared_addresses(),
             ..self.status.lock().clone()
         }
     }
@@ -189,7 +201,7 @@ struct OpenLink {
 /// What the tasks of the sockets share.
 struct Receiver {
     service: Arc<Service>,
-    socket: ServerSocket,
+    socket: Arc<ServerSocket>,
     interfaces: Interfaces,
     /// The served interfaces, by their indices.
     links: RwLock<BTreeMap<u32, HeardLink>>,
@@ -207,7 +219,7 @@ impl Listener {
     fn open(service: &Arc<Service>, interfaces: &Interfaces) -> std::io::Result<Self> {
         let receiver = Arc::new(Receiver {
             service: Arc::clone(service),
-            socket: ServerSocket::open()?,
+            socket: Arc::new(ServerSocket::open()?),
             interfaces: interfaces.clone(),
             links: RwLock::default(),
         });
@@ -294,9 +306,9 @@ impl Receiver {
             let link = self.links.read().get(&datagram.index).cloned();
             match link {
                 Some(link) if link.has_link_socket && LinkSocket::hears(&datagram) => {}
-                Some(link) => self.service.handle(&self.socket, &datagram, link.addresses),
+                Some(link) => self.service.handle(&self.socket, datagram, link.addresses),
                 None if self.interfaces.admits_relays_on(datagram.index) => {
-                    self.service.handle(&self.socket, &datagram, Vec::new())
+                    self.service.handle(&self.socket, datagram, Vec::new())
                 }
                 None => {}
             }
@@ -310,7 +322,7 @@ impl Receiver {
         while let Ok(datagram) = socket.receive().await {
             let link = self.links.read().get(&datagram.index).cloned();
             if let Some(link) = link {
-                self.service.handle(&self.socket, &datagram, link.addresses);
+                self.service.handle(&self.socket, datagram, link.addresses);
             }
             consume_budget().await;
         }

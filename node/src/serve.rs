@@ -200,6 +200,18 @@ async fn run(data_dir: &Path, options: &ServeOptions, log: &Log) -> Result<(), E
             .clone()
             .run_until_cancelled_owned(dhcp6.clone().serve()),
     );
+    let ra = crate::ra::Server::default();
+    let interfaces = dhcp.interfaces().clone();
+    tokio::spawn(
+        ra.clone()
+            .serve(cluster.clone(), interfaces, stopping.clone()),
+    );
+    let publisher = crate::dns_update::Publisher::new(cluster.clone());
+    tokio::spawn(
+        stopping
+            .clone()
+            .run_until_cancelled_owned(publisher.clone().run()),
+    );
     let minority = Minority::default();
     let agents = Agents::new(cluster.clone(), stopping.clone());
     let node_api = NodeApi {
@@ -213,7 +225,9 @@ async fn run(data_dir: &Path, options: &ServeOptions, log: &Log) -> Result<(), E
             cluster: cluster.clone(),
             dhcp: dhcp.clone(),
             dhcp6,
+            ra,
             dns,
+            publisher,
             backups: backups.clone(),
             data_dir: data_dir.to_owned(),
             options: options.clone(),

@@ -10,6 +10,7 @@ mod findings;
 mod kept;
 pub mod merge;
 pub mod options;
+pub mod options6;
 pub mod params;
 pub mod read;
 mod rules;

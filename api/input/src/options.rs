@@ -14,6 +14,7 @@ use dhcproto::{Decodable, Decoder, Encodable, Encoder};
 pub use muster_model::is_host_name;
 use muster_model::state::addresses_in;
 use muster_model::{Class, Loader, Machine, Object, Reservation, State, Subnet};
+pub(crate) use names::plain;
 pub use names::{is_of_isc_alone, name_of, number_of};
 pub use sending::{PXELINUX, always_sent_code, broadcast_address, is_sent_by_proxy};
 
@@ -235,6 +236,17 @@ pub fn written(object: &Object) -> Vec<Written<'_>> {
         .collect()
 }
 
+/// As [`written`], with the options of DHCPv6. These have other numbers, but their values are templates too.
+pub fn of_both_families(object: &Object) -> Vec<Written<'_>> {
+    let Object::Subnet6(subnet) = object else {
+        return written(object);
+    };
+    let options = subnet.options.iter();
+    options
+        .map(|(key, value)| ("options".to_owned(), key.as_str(), value.as_str()))
+        .collect()
+}
+
 /// Checks that an option can be sent, as far as possible before its value is rendered.
 pub fn check(key: &str, value: &str) -> Result<(), BadOption> {
     let code = code_of(key)?;
@@ -245,7 +257,7 @@ pub fn check(key: &str, value: &str) -> Result<(), BadOption> {
 }
 
 /// Reads bytes as other servers write them: `01:04:0a`, or with another of these `marks` between them.
-fn octets(text: &str, marks: &[char]) -> Option<Vec<u8>> {
+pub(crate) fn octets(text: &str, marks: &[char]) -> Option<Vec<u8>> {
     let mark = text.chars().find(|it| marks.contains(it))?;
     let octets = text.split(mark).map(|pair| match pair.len() {
         1 | 2 if !pair.starts_with('+') => u8::from_str_radix(pair, 16).ok(),

@@ -46,7 +46,7 @@ fn is_of6(state: &State, machine: &Machine, address: Ipv6Addr) -> bool {
             .is_some_and(|mac| machine.macs.contains(&mac));
         return is_derived
             && (!has_ipv4_address(state, machine)
-                || state.addresses6_of(machine).contains(&address));
+                || state.taken_addresses6(machine).contains(&address));
     }
     !address.is_unicast_link_local()
         && is_foreign_network(state, None)

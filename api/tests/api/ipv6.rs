@@ -30,14 +30,15 @@ async fn site() -> Api {
         .await
         .expect(200);
     api.lease(2, 100).await;
-    for number in [1, 2] {
-        let name = format!("m{number}");
+    let [first, second] = [1, 2].map(|number| address(number).parse().unwrap());
+    for (name, step) in [
+        ("m1", Step::Bound6 { address: first }),
+        ("m2", Step::OsBound6 { address: second }),
+    ] {
         let seen = vec![Seen {
-            machine: api.cluster.read(|state| state.machine(&name).unwrap().uuid),
+            machine: api.cluster.read(|state| state.machine(name).unwrap().uuid),
             at: api.cluster.now(),
-            step: Step::Bound6 {
-                address: address(number).parse().unwrap(),
-            },
+            step,
         }];
         let node = api.cluster.node_id();
         api.propose(Command::Saw { node, seen }).await;
@@ -382,4 +383,67 @@ async fn events_of_ipv6_subnets_are_chosen_by_either_word() {
             "subnet6 subnet6"
         );
     }
+}
+
+#[tokio::test]
+async fn options_and_relay_interfaces_are_checked() {
+    let api = Api::new().await;
+    let other = json!({"kind": "subnet6", "name": "other", "cidr": "2001:db8:78::/64",
+        "relay_interfaces": [{"interface_id": "vlan10"}]});
+    api.apply(&json!([other])).await.expect(200);
+    for (changes, advice) in [
+        (
+            json!({"options": {"routers": "a"}}),
+            "is not a DHCPv6 option",
+        ),
+        (json!({"options": {"2": "a"}}), "is set by the server"),
+        (json!({"options": {"23": "2001:db8::1"}}), "`dns_servers`"),
+        (
+            json!({"options": {"ntp-server": "10.77.0.1"}}),
+            "IPv6 addresses or host names",
+        ),
+        (
+            json!({"options": {"56": "a", "ntp-server": "a"}}),
+            "keep one of them",
+        ),
+        (
+            json!({"options": {"59": "a".repeat(800)}}),
+            "do not fit into a reply",
+        ),
+        (
+            json!({"options": {"59": "{{ machine.token }}"}}),
+            "cannot use `machine.token`",
+        ),
+        (json!({"options": {"59": "{{ machine.name "}}), "options.59"),
+        (json!({"relay_interfaces": [{}]}), "needs `interface_id`"),
+        (
+            json!({"relay_interfaces": [{"link_address": "2001:db8:77::1"}]}),
+            "is not link-local",
+        ),
+        (
+            json!({"relay_interfaces": [{"interface_id": "vlan10"}]}),
+            "also in subnet6 `other`",
+        ),
+    ] {
+        let answer = api.apply(&json!([six(&changes)])).await.json().to_string();
+        assert!(answer.contains(advice), "{changes}: {answer}");
+        api.get("/api/v1/subnets6/six").await.expect(404);
+    }
+}
+
+#[tokio::test]
+async fn an_option_is_the_same_by_its_name_and_by_its_dhcp6_number() {
+    let api = Api::new().await;
+    let first = json!({"42": "UTC", "31": ["2001:db8::1", "2001:db8::2"]});
+    // In DHCPv4, `ntp-servers` is 42.
+    let second = json!({"tzdb-timezone": "Europe/Oslo", "sntp-servers": "2001:db8::1", "ntp-servers": "ntp.a"});
+    for options in [first, second] {
+        api.apply(&json!([six(&json!({"options": options}))]))
+            .await
+            .expect(200);
+    }
+    assert_eq!(
+        read(&api, "subnets6/six").await["options"],
+        json!({"42": "Europe/Oslo", "31": "2001:db8::1", "ntp-servers": "ntp.a"})
+    );
 }

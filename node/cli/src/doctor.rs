@@ -12,7 +12,7 @@ use muster_types::cluster::{DIAGNOSE, Diagnosis, Finding, Probe, Severity};
 #[derive(Clone, Debug, Args)]
 pub struct DoctorOptions {
     /// Also look for other DHCP servers: every node sends a DISCOVER on its links, from a MAC that
-    /// no machine has.
+    /// no machine has. Nodes also solicit the IPv6 routers again.
     #[arg(long)]
     pub probe: bool,
     /// How the node on this host is started; used when it does not answer.

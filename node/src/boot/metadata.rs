@@ -127,7 +127,7 @@ fn domain(state: &State, machine: &Machine) -> Option<String> {
     }
     let mut leases = state.leases_on_cards(machine);
     let of_ipv6 = || {
-        let address = *state.addresses6_of(machine).first()?;
+        let address = *state.taken_addresses6(machine).first()?;
         state.subnet6_with(address)?.domain_name.clone()
     };
     leases

@@ -166,6 +166,18 @@ impl Recorder {
         true
     }
 
+    /// Notes that the boot of a machine goes on at the IPv6 address of its firmware. An installer that gets this address as
+    /// a static one never asks DHCPv6 for it.
+    pub fn confirm_address6(&self, machine: Uuid, client: Requester) {
+        if let IpAddr::V6(address) = client.address
+            && self
+                .cluster
+                .read(|state| state.is_unconfirmed6(machine, address))
+        {
+            self.note(machine, Step::OsBound6 { address }, client.visit);
+        }
+    }
+
     /// Logs a step that another command writes.
     pub fn log(&self, machine: Uuid, step: Step, visit: Visit) {
         self.take(machine, step, visit, false);

@@ -36,6 +36,7 @@ pub(super) async fn report(
     match take(tree, machine, token, head, body).await {
         Ok(text) => {
             let recorder = tree.recorder();
+            recorder.confirm_address6(machine, client);
             recorder.log(machine, Step::Reported, client.visit);
             (StatusCode::OK, text).into_response()
         }

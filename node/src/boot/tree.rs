@@ -217,6 +217,9 @@ impl Tree {
     async fn known(&self, target: &Target, client: Requester) -> Result<Content, Problem> {
         let content = self.content(target, client).await?;
         let fact = self.fact(target, client);
+        if let Target::File { machine, .. } = target {
+            self.recorder.confirm_address6(*machine, client);
+        }
         if let (Target::Medium { name, .. }, None) = (target, &fact) {
             self.recorder.reads_medium(client, name);
         }

@@ -3,7 +3,7 @@
 use std::net::Ipv6Addr;
 
 use muster_storage::State;
-use muster_storage::model::{Mac, Platform, Subnet6};
+use muster_storage::model::{Mac, Platform, RelayInterface, Subnet6, TextOctets};
 use sha2::{Digest as _, Sha256};
 
 use super::message::{Options, Packet, classes, code};
@@ -23,25 +23,58 @@ pub struct Arrival {
     pub link: Vec<Ipv6Addr>,
 }
 
-/// The innermost link address that a relay has set (RFC 8415 §13.1). Switches that act as lightweight relays set none
-/// (RFC 6221).
-pub fn relay_link(packet: &Packet) -> Option<Ipv6Addr> {
-    let mut links = packet.relays.iter().rev().map(|relay| relay.link_address);
-    links.find(|address| !address.is_unspecified())
+/// Where a client is.
+pub enum Link<'a> {
+    /// On the link of this node. Switches that act as lightweight relays set no link address (RFC 6221).
+    Own,
+    /// On the link with this global address.
+    Addressed(Ipv6Addr),
+    /// Behind a relay interface that this subnet lists.
+    Listed(&'a Subnet6),
+    /// Behind a relay that gives only a link-local address, and that no subnet lists.
+    Unlisted(RelayInterface),
 }
 
-/// The subnet of the client: that of its relay's link, or else that of the link on which the packet came.
+/// The link that the innermost relay names, of those that name one (RFC 8415 §13.1).
+pub fn link<'a>(state: &'a State, packet: &Packet) -> Link<'a> {
+    for relay in packet.relays.iter().rev() {
+        let link_address = Some(relay.link_address).filter(|address| !address.is_unspecified());
+        if let Some(address) = link_address.filter(|address| !address.is_unicast_link_local()) {
+            return Link::Addressed(address);
+        }
+        let interface_id = relay.options.get(code::INTERFACE_ID);
+        let interface = RelayInterface {
+            interface_id: interface_id.map(|id| TextOctets(id.to_vec())),
+            link_address,
+        };
+        match state.subnet6_behind(&interface) {
+            Some(subnet) => return Link::Listed(subnet),
+            None if link_address.is_some() => return Link::Unlisted(interface),
+            None => {}
+        }
+    }
+    Link::Own
+}
+
+/// The subnet of the client, if it is served.
 pub fn subnet<'a>(state: &'a State, packet: &Packet, arrival: &Arrival) -> Option<&'a Subnet6> {
-    match relay_link(packet) {
-        Some(address) => state.served_subnet6(address),
-        None => state.subnet6_of_link(&arrival.link),
+    match link(state, packet) {
+        Link::Own => state.subnet6_of_link(&arrival.link),
+        Link::Addressed(address) => state.served_subnet6(address),
+        Link::Listed(subnet) => Some(subnet).filter(|subnet| subnet.is_served()),
+        Link::Unlisted(_) => None,
     }
 }
 
 /// The MAC of the NIC, from the most reliable place that has one. A DUID comes last, because a host uses that of one NIC
 /// on all of them.
 pub fn mac(packet: &Packet, arrival: &Arrival) -> Option<Mac> {
-    let seen = match packet.relays.last() {
+    seen_mac(packet, arrival).or_else(|| mac_in_duid(packet.message.options.get(code::CLIENT_ID)?))
+}
+
+/// The MAC from which the packet was sent. Unlike that in a DUID, it is not copied with a disk.
+pub fn seen_mac(packet: &Packet, arrival: &Arrival) -> Option<Mac> {
+    match packet.relays.last() {
         Some(relay) => relay
             .options
             .get(code::CLIENT_LINK_LAYER)
@@ -50,8 +83,7 @@ pub fn mac(packet: &Packet, arrival: &Arrival) -> Option<Mac> {
         None => arrival
             .frame_source
             .or_else(|| Mac::in_address(arrival.source)),
-    };
-    seen.or_else(|| mac_in_duid(packet.message.options.get(code::CLIENT_ID)?))
+    }
 }
 
 /// Reads a hardware type and an address, if they are those of an Ethernet NIC.

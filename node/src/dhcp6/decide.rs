@@ -1,15 +1,19 @@
 //! Decides the answer to a DHCPv6 packet (RFC 8415 §16 and §18.3). It does no I/O, and no answer needs a write.
 
 use std::net::Ipv6Addr;
+use std::time::Duration;
 
 use ipnet::Ipv6Net;
+use muster_input::options6;
 use muster_storage::model::{AlertKind, Mac, Step, Subnet6, Subnet6Mode};
 use muster_storage::{NodeId, State};
 use uuid::Uuid;
 
 use super::boot_url::{self, BootRequest, BootServers};
 use super::client::{self, Arrival};
+use super::copied_duids::Grant;
 use super::message::{Association, Message, MessageType, Options, Packet, Relay, Status, code};
+use super::subnet_options::SubnetOptions;
 use crate::dhcp::rank;
 use crate::dhcp::request::Firmware;
 
@@ -82,6 +86,12 @@ impl Silence {
 pub struct Answer {
     /// The packet for the client or its relay.
     pub reply: Packet,
+    /// The options of the subnet that the reply still lacks. Their templates are not rendered under the lock of the state.
+    pub subnet_options: SubnetOptions,
+    /// The address of the client.
+    pub address: Ipv6Addr,
+    /// What the reply grants, if only a DUID has chosen the address.
+    pub grant_by_duid: Option<Grant>,
     /// The step to add to the timeline of a machine.
     pub step: Option<(Uuid, Step)>,
     /// The alert to raise.
@@ -145,15 +155,20 @@ pub fn decide(
                 options,
             },
         },
+        subnet_options: exchange.subnet_options(),
+        address: exchange.address,
+        grant_by_duid: exchange.grant_by_duid(),
         step: exchange.step().filter(|_| is_reporter),
         alert: exchange.alert().filter(|_| is_reporter),
     })
 }
 
-/// A relay gets its fields and its interface id back (§19.3).
+/// A relay gets its fields, its interface id (§19.3) and the port of the relay before it (RFC 8357) back.
 fn return_path(relay: &Relay) -> Relay {
     let mut options = relay.options.clone();
-    options.0.retain(|option| option.code == code::INTERFACE_ID);
+    options
+        .0
+        .retain(|option| matches!(option.code, code::INTERFACE_ID | code::RELAY_PORT));
     Relay { options, ..*relay }
 }
 
@@ -349,8 +364,8 @@ impl<'a> Exchange<'a> {
                 .collect();
             options.push(code::DNS_SERVERS, servers);
         }
-        if let Some(domain) = &subnet.domain_name {
-            options.push(code::DOMAIN_LIST, encoded_domain(domain));
+        if let Some(domain) = subnet.domain_name.as_deref().and_then(options6::domain) {
+            options.push(code::DOMAIN_LIST, domain);
         }
         let Some(firmware) = self.firmware else {
             return;
@@ -369,6 +384,24 @@ impl<'a> Exchange<'a> {
                 options.push(code::VENDOR_CLASS, HTTP_CLIENT);
             }
         }
+    }
+
+    fn subnet_options(&self) -> SubnetOptions {
+        let (request, is_firmware) = (&self.packet.message, self.firmware.is_some());
+        SubnetOptions::requested(self.state, self.subnet, request, self.address, is_firmware)
+    }
+
+    fn grant_by_duid(&self) -> Option<Grant> {
+        let is_renewal = matches!(self.kind(), MessageType::Renew | MessageType::Rebind);
+        let is_grant =
+            (is_renewal || self.kind() == MessageType::Request) && !self.associations.is_empty();
+        let relay = self.packet.relays.last()?;
+        (is_grant && client::seen_mac(self.packet, self.arrival).is_none()).then(|| Grant {
+            address: self.address,
+            host: relay.peer_address,
+            is_renewal,
+            lifetime: Duration::from_secs(self.lease_secs().into()),
+        })
     }
 
     /// Whether this node records the exchange. All nodes on a link answer it, and one record is enough.
@@ -412,15 +445,4 @@ fn refusal(asked: &Association, status: Status) -> Association {
         options: Options(vec![status.option()]),
         ..Association::default()
     }
-}
-
-/// A domain as DNS encodes it, without compression (§10). The subnet has checked the lengths of its parts.
-fn encoded_domain(domain: &str) -> Vec<u8> {
-    let mut bytes = Vec::new();
-    for label in domain.split('.') {
-        bytes.push(u8::try_from(label.len()).unwrap_or(u8::MAX));
-        bytes.extend(label.bytes());
-    }
-    bytes.push(0);
-    bytes
 }

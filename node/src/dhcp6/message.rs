@@ -22,6 +22,8 @@ pub mod code {
     pub const IA_TA: u16 = 4;
     /// An address inside an identity association.
     pub const IA_ADDRESS: u16 = 5;
+    /// The options that the client wants.
+    pub const OPTION_REQUEST: u16 = 6;
     /// How much clients should prefer this server.
     pub const PREFERENCE: u16 = 7;
     /// The message inside a relay message.
@@ -42,12 +44,18 @@ pub mod code {
     pub const IA_PD: u16 = 25;
     /// When a client without an address should ask again.
     pub const REFRESH_TIME: u16 = 32;
+    /// The name of the client, and who enters it into DNS (RFC 4704).
+    pub const CLIENT_FQDN: u16 = 39;
     /// The URL of the boot file (RFC 5970).
     pub const BOOT_URL: u16 = 59;
+    /// The arguments for the boot file (RFC 5970).
+    pub const BOOT_ARGUMENTS: u16 = 60;
     /// The architectures of the client (RFC 5970).
     pub const ARCHITECTURE: u16 = 61;
     /// The MAC of the client, as its relay saw it (RFC 6939).
     pub const CLIENT_LINK_LAYER: u16 = 79;
+    /// Says that a relay, or the one before it, does not use port 547 (RFC 8357).
+    pub const RELAY_PORT: u16 = 135;
 }
 
 /// The type of a message between a client and a server.

@@ -2,19 +2,23 @@
 
 use std::collections::BTreeMap;
 use std::net::Ipv6Addr;
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use metrics::{counter, describe_counter};
 use muster_raft::Cluster;
+use muster_render::template::{self, Job, RenderContext};
 use muster_site::unknown_machines::{BootRequest, BootStage};
-use muster_storage::model::{AlertKind, Subnet6Mode};
-use muster_storage::{NodeId, State};
+use muster_storage::model::{AlertKind, RelayInterface, Subnet6Mode};
+use muster_storage::{Mac, NodeId, State};
 use parking_lot::Mutex;
+use tokio::sync::Semaphore;
 
 use super::boot_url::BootServers;
-use super::client::{self, Arrival};
+use super::client::{self, Arrival, Link};
+use super::copied_duids::{CopiedDuids, SharedAddress};
 use super::decide::{Answer, NodeStatus, Silence, decide};
-use super::message::{MessageType, Packet};
+use super::message::{MessageType, Packet, code};
 use super::peers::ListeningPeers;
 use super::sockets::{CLIENT_PORT, Datagram, SERVER_PORT, ServerSocket};
 use crate::boot::first_loader::LoaderFiles;
@@ -36,11 +40,21 @@ const UNKNOWN_LINKS_MAX: usize = 32;
 /// How long such a link is remembered.
 const UNKNOWN_LINK_MEMORY: Duration = Duration::from_secs(3600);
 
+/// The longest interface id that is remembered with such a link.
+const INTERFACE_ID_MAX: usize = 255;
+
+/// The most replies that wait for their templates. Further clients ask again.
+const RENDERING_MAX: usize = 256;
+
+/// How long the log does not repeat that a client's reply lacks an option, and for how many clients it says so.
+const OPTION_WARNING_PAUSE: Duration = Duration::from_secs(3600);
+const OPTION_WARNINGS_MAX: usize = 32;
+
 /// Describes the metrics.
 pub fn describe() {
     describe_counter!(
         OUTCOMES,
-        "DHCPv6 requests by type and outcome: advertise, reply, send_failed, or the reason for silence (not_a_request, \
+        "DHCPv6 requests by type and outcome: advertise, reply, send_failed, overloaded, or the reason for silence (not_a_request, \
          unicast, no_client_id, invalid, other_server, no_subnet, unknown_client, nothing_to_confirm, draining)"
     );
     describe_counter!(
@@ -49,20 +63,67 @@ pub fn describe() {
     );
 }
 
-/// Addresses that were noted lately, with the time. It has a limited size.
-#[derive(Default)]
-struct RecentAddresses(Mutex<BTreeMap<Ipv6Addr, Instant>>);
+/// Things that were noted lately, with the time. It has a limited size.
+struct Recent<T> {
+    noted: Mutex<BTreeMap<T, Instant>>,
+    memory: Duration,
+    most: usize,
+}
 
-impl RecentAddresses {
-    /// Returns whether the address is new, and there was room for it.
-    fn note(&self, address: Ipv6Addr, memory: Duration, most: usize) -> bool {
-        let mut recent = self.0.lock();
-        recent.retain(|_, noted| noted.elapsed() < memory);
-        let is_new = recent.len() < most && !recent.contains_key(&address);
+impl<T: Clone + Ord> Recent<T> {
+    fn new(memory: Duration, most: usize) -> Self {
+        Self {
+            noted: Mutex::default(),
+            memory,
+            most,
+        }
+    }
+
+    /// Returns whether it is new, and there was room for it.
+    fn note(&self, thing: T) -> bool {
+        let mut recent = self.noted.lock();
+        recent.retain(|_, noted| noted.elapsed() < self.memory);
+        let is_new = recent.len() < self.most && !recent.contains_key(&thing);
         if is_new {
-            recent.insert(address, Instant::now());
+            recent.insert(thing, Instant::now());
         }
         is_new
+    }
+
+    fn all(&self) -> Vec<T> {
+        let mut recent = self.noted.lock();
+        recent.retain(|_, noted| noted.elapsed() < self.memory);
+        recent.keys().cloned().collect()
+    }
+}
+
+/// A packet that could be read, and the way back to its sender.
+struct Request {
+    socket: Arc<ServerSocket>,
+    datagram: Datagram,
+    kind: MessageType,
+    mac: Option<Mac>,
+    visit: Visit,
+}
+
+impl Request {
+    /// A relay that sends option 135 listens at the port from which it sends (RFC 8357).
+    fn send(&self, reply: &Packet) -> std::io::Result<()> {
+        let port = match reply.relays.first() {
+            None => CLIENT_PORT,
+            Some(relay) if relay.options.get(code::RELAY_PORT).is_some() => {
+                self.datagram.source_port
+            }
+            Some(_) => SERVER_PORT,
+        };
+        let bytes = reply.encode().ok_or(std::io::ErrorKind::InvalidData)?;
+        self.socket.reply(&self.datagram, port, &bytes)
+    }
+
+    fn count(&self, outcome: &'static str) {
+        let (kind, mac) = (self.kind.label(), self.mac.map(tracing::field::display));
+        tracing::debug!(kind, mac, client = %self.datagram.source, outcome, "DHCPv6 request");
+        counter!(OUTCOMES, "type" => kind, "outcome" => outcome).increment(1);
     }
 }
 
@@ -72,8 +133,13 @@ pub struct Service {
     /// Has the options of the node, and knows its loader directory.
     dhcp: dhcp::Server,
     pub peers: ListeningPeers,
-    declined: RecentAddresses,
-    unknown_links: RecentAddresses,
+    declined: Recent<Ipv6Addr>,
+    unknown_links: Recent<Ipv6Addr>,
+    unlisted_relays: Recent<RelayInterface>,
+    /// The clients whose replies have lacked an option.
+    lacking_options: Recent<Ipv6Addr>,
+    copied_duids: Mutex<CopiedDuids>,
+    rendering: Arc<Semaphore>,
 }
 
 impl Service {
@@ -83,8 +149,12 @@ impl Service {
             cluster,
             dhcp,
             peers: ListeningPeers::default(),
-            declined: RecentAddresses::default(),
-            unknown_links: RecentAddresses::default(),
+            declined: Recent::new(ALERT_PAUSE, ALERTS_MAX),
+            unknown_links: Recent::new(UNKNOWN_LINK_MEMORY, UNKNOWN_LINKS_MAX),
+            unlisted_relays: Recent::new(UNKNOWN_LINK_MEMORY, UNKNOWN_LINKS_MAX),
+            lacking_options: Recent::new(OPTION_WARNING_PAUSE, OPTION_WARNINGS_MAX),
+            copied_duids: Mutex::default(),
+            rendering: Arc::new(Semaphore::new(RENDERING_MAX)),
         }
     }
 
@@ -95,20 +165,32 @@ impl Service {
 
     /// The link addresses that relays have named lately, and that are in no IPv6 subnet.
     pub fn unknown_links(&self) -> Vec<Ipv6Addr> {
-        let recent = self.unknown_links.0.lock().clone();
-        let recent = recent
-            .into_iter()
-            .filter(|(_, noted)| noted.elapsed() < UNKNOWN_LINK_MEMORY);
-        self.cluster.read(|state| {
-            let addresses = recent.map(|(address, _)| address);
-            addresses
-                .filter(|address| state.subnet6_with(*address).is_none())
-                .collect()
-        })
+        let mut links = self.unknown_links.all();
+        self.cluster
+            .read(|state| links.retain(|address| state.subnet6_with(*address).is_none()));
+        links
+    }
+
+    /// The interfaces that relays have named lately with a link-local address, and that no IPv6 subnet lists.
+    pub fn unlisted_relays(&self) -> Vec<RelayInterface> {
+        let mut interfaces = self.unlisted_relays.all();
+        self.cluster
+            .read(|state| interfaces.retain(|sent| state.subnet6_behind(sent).is_none()));
+        interfaces
+    }
+
+    /// The addresses that two hosts with one DUID renew.
+    pub fn shared_addresses(&self) -> Vec<SharedAddress> {
+        self.copied_duids.lock().shared(Instant::now())
     }
 
     /// Handles a packet. `link` has the addresses of the interface on which it came.
-    pub fn handle(&self, socket: &ServerSocket, datagram: &Datagram, link: Vec<Ipv6Addr>) {
+    pub fn handle(
+        self: &Arc<Self>,
+        socket: &Arc<ServerSocket>,
+        datagram: Datagram,
+        link: Vec<Ipv6Addr>,
+    ) {
         let visit = Visit {
             protocol: Protocol::Dhcp,
             began: Instant::now(),
@@ -132,17 +214,23 @@ impl Service {
         {
             self.dhcp.options().recorder.note_unknown(request);
         }
-        let outcome = match decision {
-            Ok(answer) => self.carry_out(answer, socket, datagram, visit),
+        let request = Request {
+            socket: Arc::clone(socket),
+            datagram,
+            kind: packet.message.kind,
+            mac: client::mac(&packet, &arrival),
+            visit,
+        };
+        match decision {
+            Ok(answer) if answer.subnet_options.templates().next().is_some() => {
+                self.answer_after_rendering(answer, request);
+            }
+            Ok(answer) => self.carry_out(answer, Vec::new(), &request),
             Err(silence) => {
                 self.note_silence(silence, &packet);
-                silence.label()
+                request.count(silence.label());
             }
-        };
-        let kind = packet.message.kind.label();
-        let mac = client::mac(&packet, &arrival).map(tracing::field::display);
-        tracing::debug!(kind, mac, client = %datagram.source, outcome, "DHCPv6 request");
-        counter!(OUTCOMES, "type" => kind, "outcome" => outcome).increment(1);
+        }
     }
 
     fn decide(&self, packet: &Packet, arrival: &Arrival) -> Result<Answer, Silence> {
@@ -182,37 +270,77 @@ impl Service {
         })
     }
 
-    /// Returns the outcome for the metrics.
+    /// Renders in a task of its own, so that a slow template delays only the clients that need it.
+    fn answer_after_rendering(self: &Arc<Self>, answer: Answer, request: Request) {
+        let Ok(permit) = Arc::clone(&self.rendering).try_acquire_owned() else {
+            return request.count("overloaded");
+        };
+        let service = Arc::clone(self);
+        tokio::spawn(async move {
+            let rendered = service.render(&answer, request.mac).await;
+            service.carry_out(answer, rendered, &request);
+            drop(permit);
+        });
+    }
+
+    async fn render(&self, answer: &Answer, mac: Option<Mac>) -> Vec<Result<String, String>> {
+        let (node, nodes) = template::nodes_for(&self.cluster, Some(answer.address.into()));
+        let jobs: Vec<Job> = self.cluster.read(|state| {
+            let context = RenderContext {
+                machine: mac.and_then(|mac| state.machine_with_mac(mac)),
+                node,
+                nodes,
+                // No machine token: anybody can read DHCP packets.
+                token: None,
+                client: Some(answer.address.into()),
+            };
+            let templates = answer.subnet_options.templates();
+            templates
+                .map(|text| Job::text(state, &context, text))
+                .collect()
+        });
+        let rendered = template::on_pool(move || template::run_all(jobs)).await;
+        let texts = rendered.unwrap_or_default().into_iter();
+        texts
+            .map(|text| text.map_err(|problem| problem.to_string()))
+            .collect()
+    }
+
     fn carry_out(
         &self,
-        answer: Answer,
-        socket: &ServerSocket,
-        request: &Datagram,
-        visit: Visit,
-    ) -> &'static str {
-        let port = if answer.reply.relays.is_empty() {
-            CLIENT_PORT
-        } else {
-            SERVER_PORT
-        };
-        let bytes = answer
-            .reply
-            .encode()
-            .ok_or(std::io::ErrorKind::InvalidData.into());
-        if let Err(error) = bytes.and_then(|bytes| socket.reply(request, port, &bytes)) {
-            tracing::debug!(address = %request.source, %error, "cannot send a DHCPv6 reply");
-            return "send_failed";
+        mut answer: Answer,
+        rendered: Vec<Result<String, String>>,
+        request: &Request,
+    ) {
+        let address = answer.address;
+        let problems = answer
+            .subnet_options
+            .add_to(&mut answer.reply.message.options, rendered);
+        if !problems.is_empty() && self.lacking_options.note(address) {
+            tracing::warn!(%address, ?problems, "a DHCPv6 reply lacks options of its subnet6");
+        }
+        if let Err(error) = request.send(&answer.reply) {
+            tracing::debug!(address = %request.datagram.source, %error, "cannot send a DHCPv6 reply");
+            return request.count("send_failed");
         }
         if let Some((machine, step)) = answer.step {
-            self.dhcp.options().recorder.note(machine, step, visit);
+            self.dhcp
+                .options()
+                .recorder
+                .note(machine, step, request.visit);
         }
-        if let Some(alert @ AlertKind::AddressDeclined { address, .. }) = answer.alert
-            && self.declined.note(address, ALERT_PAUSE, ALERTS_MAX)
+        if let Some(alert @ AlertKind::AddressDeclined { .. }) = answer.alert
+            && self.declined.note(address)
         {
             tracing::warn!(%address, "a DHCPv6 client has found its address in use; look for two NICs with one MAC");
             tokio::spawn(alert::raise(self.cluster.clone(), alert));
         }
-        answer.reply.message.kind.label()
+        if let Some(grant) = answer.grant_by_duid
+            && self.copied_duids.lock().note(grant, Instant::now())
+        {
+            tracing::warn!(%address, "two hosts with one DUID renew this address; `muster doctor` names them");
+        }
+        request.count(answer.reply.message.kind.label());
     }
 
     /// The Solicit of boot firmware, as the list of unknown machines would have it.
@@ -237,11 +365,21 @@ impl Service {
     }
 
     fn note_silence(&self, silence: Silence, packet: &Packet) {
-        if silence == Silence::NoSubnet
-            && let Some(link) = client::relay_link(packet)
-        {
-            self.unknown_links
-                .note(link, UNKNOWN_LINK_MEMORY, UNKNOWN_LINKS_MAX);
+        if silence != Silence::NoSubnet {
+            return;
         }
+        self.cluster
+            .read(|state| match client::link(state, packet) {
+                Link::Addressed(address) => {
+                    self.unknown_links.note(address);
+                }
+                Link::Unlisted(mut interface) => {
+                    interface
+                        .interface_id
+                        .take_if(|id| id.0.len() > INTERFACE_ID_MAX);
+                    self.unlisted_relays.note(interface);
+                }
+                Link::Own | Link::Listed(_) => {}
+            });
     }
 }

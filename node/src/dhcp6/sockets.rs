@@ -41,6 +41,8 @@ pub struct Datagram {
     pub payload: Vec<u8>,
     /// Its sender.
     pub source: Ipv6Addr,
+    /// The port of its sender.
+    pub source_port: u16,
     /// The address or group that it was sent to.
     pub destination: Ipv6Addr,
     /// The index of the interface on which it came.
@@ -87,6 +89,7 @@ impl ServerSocket {
         Ok(Datagram {
             payload,
             source: source.ip(),
+            source_port: source.port(),
             destination: info.ipi6_addr.s6_addr.into(),
             index: info.ipi6_ifindex,
             frame_source: None,
@@ -199,6 +202,7 @@ impl LinkSocket {
         Some(Datagram {
             payload: udp.get(8..udp.len().min(length.into()))?.to_vec(),
             source: Ipv6Addr::from(*source),
+            source_port: u16::from_be_bytes(*udp.first_chunk()?),
             destination: Ipv6Addr::from(*destination),
             index: self.index,
             frame_source: sender.addr().filter(|_| sender.halen() == 6).map(Mac),

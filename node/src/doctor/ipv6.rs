@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 use crate::dhcp::Interfaces;
 use crate::dhcp6;
 use crate::ethernet::ipv6_addresses;
+use crate::ra::LinkRouters;
 
 /// What a node says about IPv6 on its host.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -22,6 +23,9 @@ pub struct NodeIpv6 {
     pub interfaces: Vec<String>,
     /// Its DHCPv6 service.
     pub dhcp6: dhcp6::Status,
+    /// The routers on the links where it serves DHCPv6 or should advertise.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub routers: Vec<LinkRouters>,
 }
 
 impl NodeIpv6 {
@@ -33,6 +37,7 @@ impl NodeIpv6 {
             addresses: addresses.map(|entry| entry.address).collect(),
             interfaces: links.map(|link| link.name).collect(),
             dhcp6,
+            routers: Vec::new(),
         }
     }
 }
@@ -93,7 +98,7 @@ pub fn served(state: &State, most: usize) -> Vec<ServedSubnet6> {
 fn subnets_with_machines(state: &State) -> BTreeSet<&str> {
     let taken = state
         .all::<Machine>()
-        .flat_map(|machine| state.addresses6_of(machine));
+        .flat_map(|machine| state.taken_addresses6(machine));
     let discovered = state
         .all_discovered()
         .filter_map(|found| found.sighting.address6);

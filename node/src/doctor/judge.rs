@@ -12,6 +12,7 @@ mod clocks;
 mod cluster;
 mod dhcp;
 mod dns;
+mod dns_updates;
 mod hardware;
 mod health;
 mod ipv6;
@@ -20,6 +21,7 @@ mod loaders;
 mod machines;
 mod node;
 mod objects;
+mod routers;
 mod service_addresses;
 mod sightings;
 #[cfg(test)]
@@ -35,6 +37,7 @@ pub fn judge(site: &Site) -> Vec<Finding> {
         findings.extend(service_addresses::findings(cluster));
         findings.extend(dns::of_cluster(cluster));
         findings.extend(ipv6::findings(cluster, &site.nodes));
+        findings.extend(routers::findings(&site.nodes));
     }
     findings.extend(access::findings(&site.access));
     findings.extend(journal::findings(&site.access));
@@ -46,6 +49,8 @@ pub fn judge(site: &Site) -> Vec<Finding> {
     for node in &site.nodes {
         findings.extend(node::findings(node, needs_ipv4));
     }
+    let published = site.nodes.iter().flat_map(|node| &node.dns_updates);
+    findings.extend(published.flat_map(dns_updates::findings));
     findings.extend(sightings::findings(&site.nodes));
     findings.extend(clocks::findings(site));
     if let Some(cluster) = &site.cluster {

@@ -46,8 +46,12 @@ pub struct Inspector {
     pub dhcp: dhcp::Server,
     /// Its DHCPv6 service.
     pub dhcp6: crate::dhcp6::Server,
+    /// What listens to IPv6 routers.
+    pub ra: crate::ra::Server,
     /// Its DNS service.
     pub dns: crate::dns::Server,
+    /// What it publishes to the site's own DNS server.
+    pub publisher: crate::dns_update::Publisher,
     /// Its scheduled backups.
     pub backups: Backups,
     /// The data directory of this node.
@@ -72,8 +76,9 @@ impl Inspector {
                 false => Vec::new(),
             }
         };
-        let (links, end, host, dead_forwarders) = tokio::join!(
+        let (links, routers, end, host, dead_forwarders) = tokio::join!(
             self.dhcp.links(probe),
+            self.ra.routers(probe),
             self.cluster.certificate_end(),
             host,
             dead_forwarders
@@ -87,10 +92,14 @@ impl Inspector {
             }),
             certificate_days: end.map(|end| days(now, end)),
             links: self.without_admitted_servers(links),
-            ipv6: Some(NodeIpv6::look(self.dhcp.interfaces(), self.dhcp6.status())),
+            ipv6: Some(NodeIpv6 {
+                routers,
+                ..NodeIpv6::look(self.dhcp.interfaces(), self.dhcp6.status())
+            }),
             dns_problems: self.dns.problems(),
             dns_interfaces_absent: self.dns.absent_interfaces(),
             dead_forwarders,
+            dns_updates: self.publisher.status(),
             backups: self.backups.facts(now),
             foreign_caller: self.cluster.foreign_caller().map(|caller| ForeignCaller {
                 cluster: caller.cluster.to_string(),

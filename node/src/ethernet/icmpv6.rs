@@ -1,10 +1,11 @@
 //! A socket for the messages of Neighbor Discovery on one interface (RFC 4861).
 
-use std::io;
+use std::io::{self, IoSlice};
 use std::net::{Ipv6Addr, SocketAddrV6};
 use std::os::fd::AsRawFd as _;
 
-use nix::sys::socket::{SockaddrIn6, recvfrom};
+use nix::libc;
+use nix::sys::socket::{ControlMessage, MsgFlags, SockaddrIn6, recvfrom, sendmsg};
 use socket2::{Domain, Protocol, SockFilter, Socket, Type};
 use tokio::io::Interest;
 use tokio::io::unix::AsyncFd;
@@ -50,6 +51,34 @@ impl Icmpv6Socket {
     /// Also receives what is sent to this group.
     pub fn join(&self, group: Ipv6Addr) -> io::Result<()> {
         self.socket.get_ref().join_multicast_v6(&group, self.index)
+    }
+
+    /// Lets the programs of this host hear what is sent to a group.
+    pub fn include_own_host(&self) -> io::Result<()> {
+        self.socket.get_ref().set_multicast_loop_v6(true)
+    }
+
+    /// Lets [`Self::send_as`] name a source that is not an address of this host.
+    pub fn allow_any_source(&self) -> io::Result<()> {
+        self.socket.get_ref().set_freebind_v6(true)
+    }
+
+    /// Sends a message from this source address.
+    pub fn send_as(&self, source: Ipv6Addr, message: &[u8], to: Ipv6Addr) -> io::Result<()> {
+        let info = libc::in6_pktinfo {
+            ipi6_addr: libc::in6_addr {
+                s6_addr: source.octets(),
+            },
+            ipi6_ifindex: self.index,
+        };
+        sendmsg(
+            self.socket.as_raw_fd(),
+            &[IoSlice::new(message)],
+            &[ControlMessage::Ipv6PacketInfo(&info)],
+            MsgFlags::MSG_DONTWAIT,
+            Some(&SockaddrIn6::from(SocketAddrV6::new(to, 0, 0, self.index))),
+        )?;
+        Ok(())
     }
 
     /// Waits for a message for which `read` has a result. It gets the message and its sender.

@@ -14,7 +14,7 @@ use crate::dhcp::{self, Interfaces};
 use crate::minority::Minority;
 use crate::reconcile;
 use crate::service_address::ServiceAddresses;
-use crate::{boot, event_log, ra, tftp, upkeep};
+use crate::{boot, event_log, tftp, upkeep};
 use muster_config::ServeOptions;
 
 /// Services that run.
@@ -90,7 +90,6 @@ pub fn start(
         keeper
             .run(cluster.clone(), minority.clone(), stop.clone())
             .boxed(),
-        ra::serve(cluster.clone(), dhcp.interfaces().clone(), stop.clone()).boxed(),
         event_log::run(cluster.clone(), stop.clone()).boxed(),
         reconcile::run(cluster.clone(), stop.clone()).boxed(),
     ];

@@ -168,6 +168,7 @@ mod tests {
         let timeline = Timeline {
             external_leases: Vec::new(),
             addresses6: Vec::new(),
+            unconfirmed6: Vec::new(),
             arch: None,
             machine: MACHINE,
             facts: facts.collect(),

@@ -35,6 +35,7 @@ mod user;
 mod webhook;
 mod workflow;
 mod zone;
+mod zone_publishing;
 
 pub use artifact::Artifact;
 pub use bootenv::{Bootenv, InitrdSource, LOCAL, NamedInitrd, RenderedFile};
@@ -56,13 +57,14 @@ pub use role::Role;
 pub use secrets::{HIDDEN, Params, ParamsMut, SecretField};
 pub use settings::{ArtifactSettings, JournalSettings, Settings, SiteDhcp, Syslog};
 pub use subnet::{ConflictDetection, Match, Subnet, SubnetMode};
-pub use subnet6::{Subnet6, Subnet6Mode};
+pub use subnet6::{RelayInterface, Subnet6, Subnet6Mode};
 pub use task::{Environment, Task};
 pub use template::Template;
 pub use user::{Identity, User};
 pub use webhook::{Webhook, WebhookFormat};
 pub use workflow::{AtOnce, DelegateTo, On, Workflow, WorkflowStep};
 pub use zone::{RecordType, RecordValue, Zone, ZoneRecord};
+pub use zone_publishing::{PublishMode, TsigAlgorithm};
 
 use std::fmt;
 use std::str::FromStr;

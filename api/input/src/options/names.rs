@@ -47,7 +47,7 @@ static NAMES: LazyLock<BTreeMap<String, u8>> = LazyLock::new(|| {
         .collect()
 });
 
-fn plain(name: &str) -> String {
+pub(crate) fn plain(name: &str) -> String {
     name.chars()
         .filter(char::is_ascii_alphanumeric)
         .map(|c| c.to_ascii_lowercase())

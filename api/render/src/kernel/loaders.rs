@@ -53,7 +53,7 @@ fn may_have_another_loader(state: &State, machine: &Machine) -> bool {
     let own = leased.chain(state.kept_for(machine));
     let mut own = own.filter_map(|it| state.subnet_with(&[it], it)).peekable();
     let sends6 = |subnet: &Subnet6| !subnet.loaders.is_empty();
-    let addresses6 = state.addresses6_of(machine);
+    let addresses6 = state.taken_addresses6(machine);
     let mut own6 = addresses6
         .iter()
         .filter_map(|address| state.subnet6_with(*address));

@@ -7,7 +7,7 @@ use super::tags::{Tag, first_field, is_in_word, tags};
 
 /// The options of an object that use `machine.token`: the field of each, and what to tell the user.
 pub fn options_with_token(object: &Object) -> Vec<(String, String)> {
-    options::written(object)
+    options::of_both_families(object)
         .into_iter()
         .filter(|(_, _, value)| tags(value).iter().any(uses_token))
         .map(|(place, option, _)| {

@@ -4,8 +4,8 @@
 use std::sync::Arc;
 
 use muster_input::merge::{Before, Digest, Fields, changes, edited, left, merge, remembered};
-use muster_input::options::code_of;
 use muster_input::{Draft, PASSWORD, PASSWORD_HASH, required};
+use muster_input::{options, options6};
 use muster_storage::access::{Rights, Target, Verb};
 use muster_storage::command::PutMode;
 use muster_storage::model::{
@@ -142,7 +142,7 @@ impl Applying {
         if kind == ObjectKind::Reservation && !is_partial && OWNERS.iter().any(names) {
             fields.retain(|name, _| !OWNERS.contains(&name.as_str()));
         }
-        name_options_alike(&mut file, &fields);
+        name_options_alike(kind, &mut file, &fields);
         merge(&mut fields, &file, Some(&own));
         // An edited copy is a change by hand. It must not bring its object into a set, which could then prune it.
         let is_by_hand = is_limited
@@ -481,18 +481,22 @@ pub fn editable(rights: &Rights, state: &State, object: &Object) -> Fields {
 }
 
 /// Gives the options of a file the same names as the stored ones. An option by number and by name is the same.
-fn name_options_alike(file: &mut Fields, known: &Fields) {
+fn name_options_alike(kind: ObjectKind, file: &mut Fields, known: &Fields) {
     if let (Some(Value::Object(file)), Some(Value::Object(known))) =
         (file.get_mut("dhcp"), known.get("dhcp"))
     {
-        name_options_alike(file, known);
+        name_options_alike(kind, file, known);
     }
     let known = known.get("options").and_then(Value::as_object);
     let file = file.get_mut("options").and_then(Value::as_object_mut);
     let Some((known, file)) = known.zip(file) else {
         return;
     };
-    for name in known.keys().filter(|name| code_of(name).is_ok()) {
+    let code_of = |key: &str| match kind {
+        ObjectKind::Subnet6 => options6::code_of(key).ok(),
+        _ => options::code_of(key).ok().map(u16::from),
+    };
+    for name in known.keys().filter(|name| code_of(name).is_some()) {
         let same = |other: &&String| code_of(other) == code_of(name);
         if !file.contains_key(name)
             && let Some(other) = file.keys().find(same).cloned()

@@ -27,7 +27,7 @@ pub fn check_all(
     let objects = &*unpacked(objects);
     let has_templates = objects.iter().any(|object| match object {
         Object::Template(_) | Object::Bootenv(_) | Object::Subnet(_) | Object::Task(_) => true,
-        other => !options::written(other).is_empty(),
+        other => !options::of_both_families(other).is_empty(),
     });
     let sources = if has_templates {
         Sources::of(state)
@@ -141,7 +141,7 @@ fn check_templates(sources: &Sources, objects: &[Object]) -> Vec<Found> {
         })
     };
     let options = |object: &Object| {
-        let written = options::written(object).into_iter();
+        let written = options::of_both_families(object).into_iter();
         let texts = written
             .map(|(place, option, value)| text(&format!("{place}.{option}"), &object.key(), value));
         texts.collect::<Vec<_>>()

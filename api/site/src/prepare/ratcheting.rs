@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use muster_input::options::{self, code_of};
-use muster_input::{lacking, missing_secret, no_value};
+use muster_input::{lacking, missing_secret, no_value, options6};
 use muster_render::template::options_with_token;
 use muster_storage::State;
 use muster_storage::model::{HIDDEN, Mac, Object, Settings};
@@ -96,6 +96,12 @@ fn odd_fields(object: &Object) -> Vec<Violation> {
             odd_always_sent(&subnet.always_send),
         ]
         .concat(),
+        Object::Subnet6(subnet) => {
+            let problems = options6::problems(subnet).into_iter();
+            problems
+                .map(|(key, problem)| (format!("options.{key}"), problem.to_string()))
+                .collect()
+        }
         Object::Settings(settings) => [
             same_options_in("dhcp.", &settings.dhcp.options, &settings.dhcp.classes),
             odd_bmc_settings(settings),

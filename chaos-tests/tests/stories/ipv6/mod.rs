@@ -1,6 +1,7 @@
 //! Machines get addresses, names and boot files by IPv6, from any node.
 
 mod packets;
+mod radvd;
 mod real_clients;
 mod virtual_ip;
 

@@ -3,6 +3,8 @@
 use std::collections::BTreeSet;
 use std::net::Ipv6Addr;
 
+use muster_storage::model::RelayInterface;
+
 use super::super::facts::{ClusterFacts, Node};
 use super::super::ipv6::{NodeIpv6, ServedSubnet6};
 use super::cluster::MANY;
@@ -27,6 +29,8 @@ pub fn findings(cluster: &ClusterFacts, nodes: &[Node]) -> Vec<Finding> {
             .into_iter()
             .chain(sockets(ipv6))
             .chain(relays(ipv6))
+            .chain(link_local_relays(ipv6))
+            .chain(copied_duids(ipv6))
             .chain(shared_links(name, ipv6, subnets));
         findings.extend(of_node.map(|finding| on_node(name, finding)));
     }
@@ -72,7 +76,8 @@ fn sockets(ipv6: &NodeIpv6) -> impl Iterator<Item = Finding> {
 }
 
 fn relays(ipv6: &NodeIpv6) -> impl Iterator<Item = Finding> {
-    ipv6.dhcp6.unknown_links.iter().take(MANY).map(|link| {
+    let links = ipv6.dhcp6.unknown_links.iter();
+    links.filter(|link| !link.is_unicast_link_local()).take(MANY).map(|link| {
         let prefix = Ipv6Addr::from_bits(link.to_bits() >> 64 << 64);
         let finding =
             format!("a relay forwards DHCPv6 requests from the link of {link}, but no subnet6 contains this address");
@@ -82,6 +87,45 @@ fn relays(ipv6: &NodeIpv6) -> impl Iterator<Item = Finding> {
             finding.clone(),
             "its clients get no answer",
             format!("create a subnet6 with `cidr: {prefix}/64`, or remove the nodes from that relay"),
+        )
+        .because(finding)
+    })
+}
+
+fn link_local_relays(ipv6: &NodeIpv6) -> impl Iterator<Item = Finding> {
+    // A node of 0.6.0 reports only the address.
+    let links = ipv6.dhcp6.unknown_links.iter();
+    let by_address = links
+        .filter(|link| link.is_unicast_link_local())
+        .map(|link| RelayInterface {
+            interface_id: None,
+            link_address: Some(*link),
+        });
+    let interfaces = ipv6.dhcp6.unlisted_relays.iter().cloned().chain(by_address);
+    interfaces.take(MANY).map(|interface| {
+        let entry = serde_json::to_string(&interface).unwrap_or_default();
+        let finding = format!("a DHCPv6 relay gives only a link-local link address, and no subnet6 lists its interface {entry}");
+        found(
+            Severity::Warning,
+            CHECK,
+            finding.clone(),
+            "its clients get no answer",
+            format!("add `{entry}` to `relay_interfaces` of the subnet6 of that link, or remove the nodes from that relay"),
+        )
+        .because(finding)
+    })
+}
+
+fn copied_duids(ipv6: &NodeIpv6) -> impl Iterator<Item = Finding> {
+    ipv6.dhcp6.shared_addresses.iter().take(MANY).map(|shared| {
+        let (address, [one, other]) = (shared.address, shared.hosts);
+        let finding = format!("the hosts {one} and {other} send the same DUID, and both get {address}");
+        found(
+            Severity::Warning,
+            CHECK,
+            finding.clone(),
+            "their relay does not send their MACs, so nodes cannot tell them apart; one is probably a clone of the other",
+            "turn on option 79 (client link-layer address) in the relay, or give one host a new DUID and machine-id",
         )
         .because(finding)
     })

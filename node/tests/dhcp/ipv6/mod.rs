@@ -4,6 +4,7 @@ mod addresses;
 mod boot;
 mod codec;
 mod names;
+mod options;
 mod relays;
 
 use std::net::Ipv6Addr;

@@ -90,3 +90,18 @@ fn addresses_resolve_to_machines_nodes_and_records() {
         ],
     );
 }
+
+#[test]
+fn a_machine_with_ipv4_gets_no_record_from_its_firmware() {
+    let mut world = site(ZONE);
+    let os = Query::new(&world, MessageType::Request);
+    let firmware = os.clone().by_pxe();
+    world.lease(MAC);
+    firmware.record(&mut world);
+    check(&world, &[("web1.lab.example AAAA", NO_DATA)]);
+
+    assert_eq!(os.record(&mut world), 1);
+    assert_eq!(os.record(&mut world), 0);
+    firmware.record(&mut world);
+    check(&world, &[("web1.lab.example AAAA", OWN)]);
+}

@@ -1,5 +1,8 @@
 //! Clients behind relays, and how their MACs are found.
 
+use std::time::{Duration, Instant};
+
+use muster_node::dhcp6::copied_duids::CopiedDuids;
 use muster_node::dhcp6::message::Relay;
 
 use super::*;
@@ -39,7 +42,15 @@ pub(super) fn from_far(world: &World) -> Query {
 #[test]
 fn nested_relays_get_their_fields_and_interface_ids_back() {
     let world = site("");
-    let outer = relay(1, "::", FAR_LINK, &[(code::INTERFACE_ID, b"uplink")]);
+    let outer = relay(
+        1,
+        "::",
+        FAR_LINK,
+        &[
+            (code::INTERFACE_ID, b"uplink"),
+            (code::RELAY_PORT, b"\x10\0"),
+        ],
+    );
     let inner = relay(0, FAR_LINK, LINK_LOCAL, &[(code::INTERFACE_ID, b"port 7")]);
     let mut sent = inner.clone();
     sent.options.push(REMOTE_ID, *b"\0\0\0\x09leaf");
@@ -127,4 +138,72 @@ fn a_client_without_a_mac_keeps_an_address_that_is_no_nics() {
             .address(&world),
         address
     );
+}
+
+#[test]
+fn a_relay_without_a_global_link_address_is_known_by_its_interface() {
+    let world = site(
+        "
+- {kind: subnet6, name: a, cidr: '2001:db8:a::/64', relay_interfaces: [{interface_id: vlan10}]}
+- {kind: subnet6, name: b, cidr: '2001:db8:b::/64', relay_interfaces: [{interface_id: vlan10, link_address: 'fe80::b'}]}
+- {kind: subnet6, name: c, cidr: '2001:db8:c::/64', relay_interfaces: [{link_address: 'fe80::c'}, {interface_id: '0x01000000'}]}
+- {kind: subnet6, name: d, cidr: '2001:db8:d::/64', mode: 'off', relay_interfaces: [{interface_id: vlan13}]}
+",
+    );
+    let rows: [(&str, &[u8], Option<u16>); 9] = [
+        ("fe80::1", b"vlan10", Some(0xa)),
+        ("::", b"vlan10", Some(0xa)),
+        ("fe80::b", b"vlan10", Some(0xb)),
+        ("fe80::c", b"vlan10", Some(0xa)),
+        ("fe80::c", b"vlan12", Some(0xc)),
+        ("fe80::1", &[1, 0, 0, 0], Some(0xc)),
+        (FAR_LINK, b"vlan10", Some(0x78)),
+        ("fe80::c", b"vlan13", None),
+        ("fe80::1", b"vlan14", None),
+    ];
+    for (link, id, expected) in rows {
+        let query = through(
+            &world,
+            vec![relay(0, link, LINK_LOCAL, &[(code::INTERFACE_ID, id)])],
+        );
+        let subnet = query.ask(&world).map(|answer| answer.address.segments()[2]);
+        assert_eq!(subnet, expected.ok_or(Silence::NoSubnet), "{link} {id:?}");
+    }
+}
+
+#[test]
+fn hosts_that_take_turns_at_renewing_one_address_are_reported() {
+    use MessageType::{Renew, Request};
+    let world = site("");
+    let (a, b, c) = ("fe80::a", "fe80::b", "fe80::c");
+    let option_79: &[(u16, &[u8])] = &[(code::CLIENT_LINK_LAYER, b"\0\x01\x52\x54\0\0\0\x79")];
+    let clones = &[(a, Request), (b, Request), (a, Renew)][..];
+    let stages_of_a_boot = &[
+        (a, Request),
+        (b, Request),
+        (b, Renew),
+        (c, Request),
+        (c, Renew),
+    ][..];
+    for (exchanges, options, is_reported) in [
+        (clones, &[][..], true),
+        (clones, option_79, false),
+        (stages_of_a_boot, &[], false),
+    ] {
+        let (mut duids, now) = (CopiedDuids::default(), Instant::now());
+        for (host, kind) in exchanges {
+            let mut query = through(&world, vec![relay(0, FAR_LINK, host, options)]);
+            query.packet.message = Query::new(&world, *kind).packet.message;
+            if let Some(grant) = query.ask(&world).unwrap().grant_by_duid {
+                duids.note(grant, now);
+            }
+        }
+        let hosts = duids.shared(now).pop().map(|shared| shared.hosts);
+        assert_eq!(
+            hosts,
+            is_reported.then(|| [ip6(a), ip6(b)]),
+            "{exchanges:?}"
+        );
+        assert_eq!(duids.shared(now + Duration::from_secs(30 * 86_400)), []);
+    }
 }

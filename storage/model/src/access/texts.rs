@@ -12,6 +12,7 @@ pub(super) fn rendered(object: &Object) -> Vec<&str> {
         Object::Task(it) => vec![&it.script],
         Object::Machine(it) => it.options.values().map(String::as_str).collect(),
         Object::Subnet(it) => it.options.values().map(String::as_str).collect(),
+        Object::Subnet6(subnet) => subnet.options.values().map(String::as_str).collect(),
         Object::Reservation(it) => {
             let classes = it.classes.iter().flat_map(|class| class.options.values());
             let values = it.options.values().chain(classes);

@@ -1,5 +1,6 @@
 //! IPv6 subnets. They have no pools and no leases: the address of a NIC follows from the prefix and its MAC (ADR 37).
 
+use std::collections::BTreeMap;
 use std::net::Ipv6Addr;
 
 use ipnet::Ipv6Net;
@@ -8,15 +9,22 @@ use serde::{Deserialize, Serialize};
 
 use super::{HelpGroup, Kind, ObjectKind, Reference};
 use crate::command::Rejection;
+use crate::compat::kept_by_put;
 use crate::rules::{check_name, invalid, is_host_name};
 use crate::state::State;
-use crate::values::{Loaders, Mac, address};
+use crate::values::{Loaders, Mac, TextOctets, address};
 
 /// The most DNS servers of a subnet. A reply must fit into one packet.
 const DNS_SERVERS_MAX: usize = 8;
 
 /// The most IPv6 virtual IPs of a site. Nodes talk about each several times a second.
 const VIRTUAL_IPS_MAX: usize = 64;
+
+/// The most options of a subnet. Each reply looks them up.
+const OPTIONS_MAX: usize = 32;
+
+/// The most relay interfaces of a subnet. Each packet of such a relay is compared with those of all subnets.
+const RELAY_INTERFACES_MAX: usize = 64;
 
 /// An IPv6 network of machines, and how DHCPv6 serves it. The address of a NIC follows from the prefix and its MAC.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -63,8 +71,8 @@ pub struct Subnet6 {
     #[serde(default, skip_serializing_if = "Loaders::is_empty")]
     #[schemars(extend("examples" = [{"uefi-x64": "ipxe.efi"}]))]
     pub loaders: Loaders,
-    /// Whether nodes send router advertisements with this prefix and the flag M. They never offer themselves as routers.
-    /// Set this to `true` only on links without an IPv6 router.
+    /// Whether nodes send router advertisements with this prefix and the flag M. They never offer themselves as routers,
+    /// and stay silent while they hear one. Set this to `true` on links without an IPv6 router.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     #[schemars(extend("examples" = [true]))]
     pub router_advertisement: bool,
@@ -72,6 +80,60 @@ pub struct Subnet6 {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     #[schemars(extend("examples" = [true]))]
     pub discovery: bool,
+    /// Other DHCPv6 options, by number or name, for the clients that request them. Values may be templates.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    #[schemars(extend("examples" = [{"ntp-server": "2001:db8:77::1"}]), transform = kept_by_put)]
+    pub options: BTreeMap<String, String>,
+    /// The interfaces of relays on this link. Only for relays whose link address is link-local or unset, and so names no
+    /// prefix.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(extend("examples" = [[{"interface_id": "vlan0.10"}]]), transform = kept_by_put)]
+    pub relay_interfaces: Vec<RelayInterface>,
+}
+
+/// The interface on which a DHCPv6 relay hears clients. A relay must send all that is set here.
+#[derive(
+    Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema,
+)]
+#[serde(deny_unknown_fields)]
+pub struct RelayInterface {
+    /// The relay's name for the interface (DHCPv6 option 18), as text or as `0x…`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(extend("examples" = ["vlan0.10"]))]
+    pub interface_id: Option<TextOctets>,
+    /// The link-local address that the relay gives as its link address. It tells apart relays that use the same names.
+    #[serde(
+        default,
+        skip_serializing_if = "Option::is_none",
+        deserialize_with = "address::maybe6"
+    )]
+    #[schemars(extend("examples" = ["fe80::1"]))]
+    pub link_address: Option<Ipv6Addr>,
+}
+
+impl RelayInterface {
+    /// Whether this describes the interface that a relay has named.
+    pub fn matches(&self, sent: &Self) -> bool {
+        (self.interface_id.is_none() || self.interface_id == sent.interface_id)
+            && (self.link_address.is_none() || self.link_address == sent.link_address)
+    }
+
+    /// Of several that match, the highest counts: both fields, then the id, then the address.
+    pub(crate) fn precedence(&self) -> (bool, bool) {
+        (self.interface_id.is_some(), self.link_address.is_some())
+    }
+
+    fn problem(&self) -> Option<String> {
+        match self.link_address {
+            Some(address) if !address.is_unicast_link_local() => Some(format!(
+                "{address} is not link-local; a relay with a global link address needs no entry here"
+            )),
+            None if self.interface_id.is_none() => {
+                Some("needs `interface_id`, `link_address` or both".to_owned())
+            }
+            _ => None,
+        }
+    }
 }
 
 /// Which clients DHCPv6 serves on a subnet.
@@ -158,6 +220,28 @@ impl Subnet6 {
         Some(invalid("service_address", &problem))
     }
 
+    fn against_relay_interfaces(&self, state: &State) -> Vec<Rejection> {
+        if self.relay_interfaces.len() > RELAY_INTERFACES_MAX {
+            let problem = format!("can have at most {RELAY_INTERFACES_MAX} items");
+            return vec![invalid("relay_interfaces", &problem)];
+        }
+        let check = |(index, interface): (usize, &RelayInterface)| {
+            let field = format!("relay_interfaces[{index}]");
+            if let Some(problem) = interface.problem() {
+                return Some(invalid(&field, &problem));
+            }
+            let other = self
+                .others(state)
+                .find(|other| other.relay_interfaces.contains(interface))?;
+            Some(Rejection::Conflict(format!(
+                "{field} is also in subnet6 `{}`; if these are two relays, give each entry its `link_address`",
+                other.name
+            )))
+        };
+        let interfaces = self.relay_interfaces.iter().enumerate();
+        interfaces.filter_map(check).collect()
+    }
+
     fn others<'a>(&'a self, state: &'a State) -> impl Iterator<Item = &'a Self> {
         state.all::<Self>().filter(|other| other.name != self.name)
     }
@@ -189,6 +273,11 @@ impl Kind for Subnet6 {
         let mut found: Vec<Rejection> = check_name("name", &self.name).err().into_iter().collect();
         found.extend(self.against_cidr(state));
         found.extend(self.against_service_address(state));
+        found.extend(self.against_relay_interfaces(state));
+        if self.options.len() > OPTIONS_MAX {
+            let problem = format!("can have at most {OPTIONS_MAX} items");
+            found.push(invalid("options", &problem));
+        }
         if self.dns_servers.len() > DNS_SERVERS_MAX {
             let problem = format!("can have at most {DNS_SERVERS_MAX} items");
             found.push(invalid("dns_servers", &problem));

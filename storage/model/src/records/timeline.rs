@@ -31,6 +31,9 @@ pub struct Timeline {
     /// machine is. Since schema 7.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub addresses6: Vec<Ipv6Addr>,
+    /// Those of them that its present OS was not seen to use. Since schema 8.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unconfirmed6: Vec<Ipv6Addr>,
 }
 
 /// An address that a NIC took from the DHCP server of a subnet in proxy mode. Nodes see only the client's request, so
@@ -164,7 +167,7 @@ pub enum Step {
         /// The address.
         address: Ipv6Addr,
     },
-    /// The OS got an IPv6 address that the machine did not have before. Since schema 7.
+    /// The OS got or used an IPv6 address that it did not have before. Since schema 7.
     OsBound6 {
         /// The address.
         address: Ipv6Addr,

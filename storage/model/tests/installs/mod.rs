@@ -16,6 +16,7 @@ use muster_model::{
 };
 use uuid::Uuid;
 
+mod ipv6;
 mod locks;
 mod orders;
 mod proxy_mode;

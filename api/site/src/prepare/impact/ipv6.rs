@@ -54,7 +54,7 @@ fn lost_by_machines(site: &Site<'_>, old: &Subnet6, mode: Subnet6Mode) -> Option
     }
     let state = site.state;
     let address_of = |machine: &Machine| {
-        let mut addresses = state.addresses6_of(machine).into_iter();
+        let mut addresses = state.taken_addresses6(machine).into_iter();
         addresses.find(|address| old.cidr.contains(address))
     };
     let losers: Vec<(&Machine, Ipv6Addr)> = state

@@ -26,6 +26,7 @@ fn ipv6_site() -> Site {
                 links: vec![ServedLink { name, addresses }],
                 ..Status::default()
             },
+            routers: Vec::new(),
         });
         servers.push((node.name.clone(), address(last)));
     }
@@ -170,6 +171,10 @@ fn a_node_says_why_it_serves_no_dhcp6() {
                     }]
                 },
                 &["error dhcp6 a: the site serves IPv6 subnets, but the node has no"],
+            ),
+            (
+                |site| first_node(site).dhcp6.unknown_links = vec!["fe80::1".parse().unwrap()],
+                &[r#"add `{"link_address":"fe80::1"}` to `relay_interfaces`"#],
             ),
             // A node of 0.5.0.
             (|site| site.nodes[0] = node("a"), &[]),

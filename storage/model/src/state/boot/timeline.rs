@@ -349,6 +349,7 @@ pub(in crate::state) fn empty(machine: Uuid) -> Timeline {
         arch: None,
         external_leases: Vec::new(),
         addresses6: Vec::new(),
+        unconfirmed6: Vec::new(),
         under_way: None,
     }
 }

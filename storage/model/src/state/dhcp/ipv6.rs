@@ -3,9 +3,10 @@
 use std::net::{IpAddr, Ipv6Addr};
 
 use ipnet::IpNet;
+use uuid::Uuid;
 
 use crate::state::table::State;
-use crate::{Mac, Machine, Member, Step, Subnet6, Timeline};
+use crate::{Feature, Mac, Machine, Member, RelayInterface, Step, Subnet6, Timeline};
 
 /// The most IPv6 addresses that are noted for one machine.
 const ADDRESSES_MAX: usize = 16;
@@ -33,6 +34,18 @@ impl State {
         subnets.min_by_key(|subnet| &subnet.name)
     }
 
+    /// The IPv6 subnet that lists this interface of a relay, whatever its mode.
+    pub fn subnet6_behind(&self, sent: &RelayInterface) -> Option<&Subnet6> {
+        let entries = self.all::<Subnet6>().flat_map(|subnet| {
+            let interfaces = subnet.relay_interfaces.iter();
+            interfaces.map(move |interface| (interface, subnet))
+        });
+        let (_, subnet) = entries
+            .filter(|(interface, _)| interface.matches(sent))
+            .max_by_key(|(interface, _)| interface.precedence())?;
+        Some(subnet)
+    }
+
     /// Whether DHCPv6 answers in any subnet.
     pub fn serves_dhcp6(&self) -> bool {
         self.all::<Subnet6>().any(Subnet6::is_served)
@@ -48,9 +61,34 @@ impl State {
         self.machine_with_mac(self.nic_at6(address)?)
     }
 
-    /// The addresses that the NICs of a machine have taken by DHCPv6, the one of its last boot first. Before the first of
-    /// these exchanges, it is the one from which the machine was discovered.
+    /// The addresses at which others reach a machine, the one of its last boot first.
+    ///
+    /// iPXE takes an address whenever it hears the flag M, also if the boot goes on by IPv4. So for a machine with IPv4,
+    /// only the addresses that its OS has used count.
     pub fn addresses6_of(&self, machine: &Machine) -> Vec<Ipv6Addr> {
+        let mut addresses = self.taken_addresses6(machine);
+        if let Some(timeline) = self.timeline(machine.uuid)
+            && !timeline.unconfirmed6.is_empty()
+            && self.uses_ipv4(machine, timeline)
+        {
+            addresses.retain(|address| !timeline.unconfirmed6.contains(address));
+        }
+        addresses
+    }
+
+    /// The timeline counts too, because an OS with a static address lets the lease of its firmware expire. This must not
+    /// ask `machine_addresses`, which asks for the IPv6 addresses.
+    fn uses_ipv4(&self, machine: &Machine, timeline: &Timeline) -> bool {
+        let mut steps = timeline.facts.iter().map(|fact| &fact.step);
+        steps.any(|step| matches!(step, Step::Bound { .. } | Step::ProxyOffered))
+            || self.leases_on_cards(machine).next().is_some()
+            || self.kept_for(machine).next().is_some()
+            || self.external_leases(machine).next().is_some()
+    }
+
+    /// The addresses that the firmware or the OS of a machine has taken by DHCPv6, the one of its last boot first. Before the
+    /// first of these exchanges, it is the one from which the machine was discovered.
+    pub fn taken_addresses6(&self, machine: &Machine) -> Vec<Ipv6Addr> {
         let timeline = self.timeline(machine.uuid);
         let taken = timeline.map_or(&[][..], |timeline| &timeline.addresses6);
         let reported = self
@@ -69,16 +107,33 @@ impl State {
             .collect()
     }
 
-    /// Whether the timeline of a machine lacks an address that its OS has taken, and has room for it.
+    /// Whether a machine has taken an address that its present OS was not seen to use.
+    pub fn is_unconfirmed6(&self, machine: Uuid, address: Ipv6Addr) -> bool {
+        self.timeline(machine)
+            .is_some_and(|timeline| timeline.unconfirmed6.contains(&address))
+    }
+
+    /// Whether the timeline of a machine does not know yet that its OS has an address, and has room for it.
     pub fn is_new_address6(&self, machine: &Machine, address: Ipv6Addr) -> bool {
         let timeline = self.timeline(machine.uuid);
         let noted = timeline.map_or(&[][..], |timeline| &timeline.addresses6);
-        !noted.contains(&address) && self.addresses6_of(machine).len() < ADDRESSES_MAX
+        self.is_unconfirmed6(machine.uuid, address)
+            || !noted.contains(&address) && self.taken_addresses6(machine).len() < ADDRESSES_MAX
     }
 
-    /// Notes the address of a step. Firmware shows where a NIC is plugged in, so its address replaces the others of that NIC.
-    /// An OS only adds addresses, because it may use one MAC in several VLANs.
+    /// Notes what a step says about the IPv6 addresses of a machine.
     pub(in crate::state) fn note_address6(&self, timeline: &mut Timeline, step: &Step) {
+        if self.supports(Feature::FirmwareAddresses6) {
+            note_confirmation(timeline, step);
+        }
+        self.note_taken(timeline, step);
+        let taken = &timeline.addresses6;
+        timeline.unconfirmed6.retain(|noted| taken.contains(noted));
+    }
+
+    /// Firmware shows where a NIC is plugged in, so its address replaces the others of that NIC. An OS only adds addresses,
+    /// because it may use one MAC in several VLANs.
+    fn note_taken(&self, timeline: &mut Timeline, step: &Step) {
         let (Step::Bound6 { address } | Step::OsBound6 { address }) = *step else {
             return;
         };
@@ -129,5 +184,22 @@ impl State {
             .filter_map(Subnet6::virtual_ip)
             .map(IpNet::V6);
         ipv4.chain(ipv6).collect()
+    }
+}
+
+/// Only an install takes a confirmation back, and no later boot: Debian keeps the address of its installer, and never asks
+/// for it again.
+fn note_confirmation(timeline: &mut Timeline, step: &Step) {
+    let boot = timeline.under_way.as_ref();
+    let is_installing = boot.is_some_and(|boot| boot.attempt.is_some());
+    match step {
+        Step::Bound6 { address } if !timeline.addresses6.contains(address) => {
+            timeline.unconfirmed6.push(*address);
+        }
+        Step::OsBound6 { address } => timeline.unconfirmed6.retain(|noted| noted != address),
+        Step::Kernel { .. } if is_installing => {
+            timeline.unconfirmed6.clone_from(&timeline.addresses6);
+        }
+        _ => {}
     }
 }
