@@ -263,6 +263,29 @@ tests:
         eval_time: 40m
         exp_samples:
           - {labels: 'ALERTS{alertname="MusterDeliveryFails", alertstate="firing", severity="warning", cluster="s", receiver="syslog"}', value: 1}
+  - name: MusterDnsUpdatesDelayed
+    interval: 1m
+    input_series:
+      - {series: 'muster_dns_update_delay_seconds{cluster="s", instance="n1", job="muster", zone="a"}', values: '0+60x120'}
+      - {series: 'muster_dns_update_delay_seconds{cluster="s", instance="n1", job="muster", zone="b"}', values: '1+0x120'}
+      - {series: 'muster_dns_update_up{cluster="s", instance="n1", job="muster", zone="b"}', values: '0+0x5 1+0x120'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertname="MusterDnsUpdatesDelayed", alertstate="firing"}', eval_time: 9m, exp_samples: []}
+      - expr: 'ALERTS{alertname="MusterDnsUpdatesDelayed", alertstate="firing"}'
+        eval_time: 15m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="MusterDnsUpdatesDelayed", alertstate="firing", severity="warning", cluster="s", zone="a"}', value: 1}
+  - name: MusterDnsNamesUnpublished
+    interval: 1m
+    input_series:
+      - {series: 'muster_dns_update_names{cluster="s", instance="n1", job="muster", zone="a", state="conflict"}', values: '2+0x120'}
+      - {series: 'muster_dns_update_names{cluster="s", instance="n1", job="muster", zone="b", state="published"}', values: '9+0x120'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertname="MusterDnsNamesUnpublished", alertstate="firing"}', eval_time: 20m, exp_samples: []}
+      - expr: 'ALERTS{alertname="MusterDnsNamesUnpublished", alertstate="firing"}'
+        eval_time: 35m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="MusterDnsNamesUnpublished", alertstate="firing", severity="warning", cluster="s", zone="a"}', value: 1}
   - name: MusterDiskNearlyFull
     interval: 1m
     input_series:

@@ -262,6 +262,24 @@ groups:
           description: The cluster keeps trying, and sends what was missed as long as the journal has it.
           action: Run `muster doctor`. It names the receiver and the cause.
 
+      - alert: MusterDnsUpdatesDelayed
+        expr: max by (cluster, zone) (muster_dns_update_delay_seconds > 60 or muster_dns_update_up == 0)
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Cluster {{ $labels.cluster }} cannot keep zone {{ $labels.zone }} up to date on the site's DNS server."
+          description: New hosts have no name there, and old names stay. The cluster catches up when the server takes updates.
+          action: Run `muster doctor`. It says whether the server is down, slow, or refuses the key.
+
+      - alert: MusterDnsNamesUnpublished
+        expr: sum by (cluster, zone) (muster_dns_update_names{state=~"conflict|refused"}) > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "Cluster {{ $labels.cluster }} cannot publish some names of zone {{ $labels.zone }}."
+          description: The site's DNS server has records of somebody else for them, or refuses their updates.
+          action: Run `muster doctor`, which lists the names.
+
   - name: muster-disk
     rules:
       - alert: MusterDiskNearlyFull

@@ -8,6 +8,7 @@ pub mod boot;
 pub mod dhcp;
 pub mod dhcp6;
 pub mod dns;
+pub mod dns_update;
 pub mod doctor;
 mod ethernet;
 pub mod event_log;

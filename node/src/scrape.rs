@@ -12,6 +12,8 @@ use muster_storage::model::{BmcCause, HealthLevel, JobPhase, Machine, MachineCla
 use muster_storage::state::{Budget, MachineStatus};
 use muster_types::cluster::ServiceAddress;
 
+use crate::dns_update::status::{Unpublished, ZoneStatus};
+
 /// Most series of one metric. The fullest are shown, and the rest are counted.
 const SERIES_MAX: usize = 2000;
 
@@ -155,8 +157,24 @@ const BUDGET_SIZE: Family = (
     "The most memory that a part of the state may take, by budget",
 );
 
+const DNS_UPDATE_UP: Family = (
+    "muster_dns_update_up",
+    "1 if the site's DNS server has answered the last request and accepted the key, otherwise 0, by zone; only on the leader",
+);
+const DNS_UPDATE_DELAY: Family = (
+    "muster_dns_update_delay_seconds",
+    "For how long the oldest change has waited to be sent to the site's DNS server, by zone; only on the leader",
+);
+const DNS_UPDATE_NAMES: Family = (
+    "muster_dns_update_names",
+    "Names and addresses that a zone publishes, by zone and state: published, waiting, conflict, refused, no_zone; only on the leader",
+);
+
 /// All of them.
-const FAMILIES: [Family; 33] = [
+const FAMILIES: [Family; 36] = [
+    DNS_UPDATE_UP,
+    DNS_UPDATE_DELAY,
+    DNS_UPDATE_NAMES,
     HEALTHY,
     HEALTH_STATE,
     SYNC_TIME,
@@ -255,6 +273,38 @@ pub fn read(
         .iter()
         .map(|it| ([("name", it.name.as_str())], it.until.0 / 1000));
     family(&mut text, SITE_CERTIFICATE, ends);
+    text
+}
+
+/// The metrics of the zones that this node publishes.
+pub fn of_dns_updates(zones: &[ZoneStatus]) -> String {
+    let mut text = String::new();
+    let by_zone = |value: fn(&ZoneStatus) -> u64| {
+        zones
+            .iter()
+            .map(move |status| ([("zone", status.zone.as_str())], value(status)))
+    };
+    family(
+        &mut text,
+        DNS_UPDATE_UP,
+        by_zone(|status| status.failure.is_none().into()),
+    );
+    family(
+        &mut text,
+        DNS_UPDATE_DELAY,
+        by_zone(|status| status.delay_secs),
+    );
+    let names = zones.iter().flat_map(|status| {
+        let counts = [
+            ("published", status.published),
+            ("waiting", status.waiting),
+            ("conflict", Unpublished::total(&status.conflicts)),
+            ("refused", Unpublished::total(&status.refused)),
+            ("no_zone", Unpublished::total(&status.without_zone)),
+        ];
+        counts.map(|(state, count)| ([("zone", status.zone.as_str()), ("state", state)], count))
+    });
+    family(&mut text, DNS_UPDATE_NAMES, names);
     text
 }
 

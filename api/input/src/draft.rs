@@ -456,7 +456,7 @@ fn explain(path: &str, error: &serde_json::Error) -> Problem {
     } else if path == "headers" {
         // Here and below, the message of the parser has the secret.
         Problem::invalid(path, "must be a map, as in {NAME: VALUE}")
-    } else if path == "bmc.password" || path.starts_with("headers.") {
+    } else if path == "bmc.password" || path == "tsig_secret" || path.starts_with("headers.") {
         Problem::invalid(path, "must be a string; put the value in quotes")
     } else if let Some((_, label)) = path.split_once("].on.")
         && message.starts_with("invalid type: sequence")

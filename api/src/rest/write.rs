@@ -10,6 +10,7 @@ mod second_server;
 pub mod settle;
 pub mod trial;
 pub mod unreadable;
+mod zones;
 
 use std::time::Duration;
 

@@ -93,4 +93,5 @@ mod webhook_headers;
 mod webhooks;
 mod wire;
 mod written;
+mod zone_publishing;
 mod zones;

@@ -68,7 +68,7 @@ pub struct RestoreOptions {
     /// Read the passphrase of the backup from this file; `-` for standard input.
     #[arg(long, value_name = "FILE")]
     passphrase_file: PathBuf,
-    /// Delete the webhooks and the syslog server in the restored copy. Use this to test a backup.
+    /// Delete the webhooks and the syslog server in the restored copy, and pause its DNS updates. Use this to test a backup.
     #[arg(long)]
     pub without_receivers: bool,
 }

@@ -241,6 +241,9 @@ pub struct Node {
     /// Forwarders that do not respond to it.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub dead_forwarders: Vec<Ipv4Addr>,
+    /// The zones that it publishes, as the leader.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub dns_updates: Vec<crate::dns_update::status::ZoneStatus>,
     /// Its scheduled backups, if it makes any.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub backups: Option<BackupFacts>,

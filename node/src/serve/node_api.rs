@@ -99,6 +99,7 @@ impl Node for NodeApi {
                 self.inspector.reachability(),
                 self.unknown_machines().len(),
             )
+            + &scrape::of_dns_updates(&self.inspector.publisher.status())
     }
 
     fn service_addresses(&self) -> Vec<ServiceAddress> {

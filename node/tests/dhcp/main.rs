@@ -21,6 +21,7 @@ mod moves;
 mod names;
 mod options;
 mod ports;
+mod published;
 mod reconcile;
 mod redirects;
 mod replay;

@@ -102,7 +102,7 @@ function withoutSecrets(object: Fields, secureParams: string[], isSecureParam: b
   const params = object.params ? { params: hide(object.params as Fields, secureParams) } : {};
   const bmc = object.bmc ? { bmc: hide(object.bmc as Fields, ['password']) } : {};
   return {
-    ...hide(object, ['secret', 'private_key', 'password', ...(isSecureParam ? ['default'] : [])]),
+    ...hide(object, ['secret', 'tsig_secret', 'private_key', 'password', ...(isSecureParam ? ['default'] : [])]),
     ...params,
     ...bmc,
   };

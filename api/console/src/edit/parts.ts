@@ -30,7 +30,7 @@ function shapeOf(name: string, schema: JsonSchema, value: unknown): Shape | unde
 
 /** A field of an object, with parts where it can have them. */
 export function shapedField(name: string, schema: JsonSchema, value: unknown): Field {
-  const isSecret = ['secret', 'password'].includes(name);
+  const isSecret = ['secret', 'tsig_secret', 'password'].includes(name);
   return { ...fieldOf(name, schema, value), shape: shapeOf(name, essence(schema), value), isSecret };
 }
 

@@ -144,7 +144,7 @@ fn settle_secret(
         let unwanted = |_| {
             Err(Problem::invalid(
                 "secret",
-                "is only for webhooks and certificates; leave it out",
+                "is only for objects that have a secret, such as webhooks; leave it out",
             ))
         };
         return given.map_or(Ok(()), unwanted);

@@ -129,6 +129,7 @@ pub fn faults(app: &App, rights: &Rights, objects: &[Object]) -> Vec<(usize, Pro
             oidc::check(object),
             webhooks::check(object),
             drivers::validate(object),
+            super::zones::check(object),
         ];
         // A certificate that has expired since must not hold up the file that lists it.
         let is_new = |state: &State| {

@@ -3,6 +3,7 @@
 mod beside_router;
 mod conflict;
 mod devices;
+mod dns_update;
 mod foreign_server;
 mod interfaces;
 mod leader_dies;

@@ -8,7 +8,7 @@ use muster_raft::Backup;
 use muster_storage::command::PutMode;
 use muster_storage::journal::JournalFile;
 use muster_storage::listing::shortened;
-use muster_storage::model::{Object, ObjectKind, User, Webhook};
+use muster_storage::model::{Object, ObjectKind, PublishMode, User, Webhook, Zone};
 use muster_storage::state::PendingAction;
 use muster_storage::{Command, State, Timestamp, journal_file};
 use serde_json::{Value, json};
@@ -42,7 +42,7 @@ pub fn restore(printer: Printer, dir: &Path, options: &RestoreOptions) -> Result
     if has_receivers && !options.without_receivers {
         muster_cli::tell(
             format_args!(
-                "muster: once started, this cluster sends to the webhooks and the syslog server of the old one; for a test, restore with --without-receivers"
+                "muster: once started, this cluster sends to the webhooks, the syslog server and the DNS servers of the old one; for a test, restore with --without-receivers"
             ),
             "\n",
         );
@@ -103,7 +103,15 @@ fn removals_of_receivers(state: &State) -> Vec<Command> {
         object: Object::Settings(Box::new(settings)),
         mode: PutMode::Apply,
     });
-    webhooks.chain(syslog).collect()
+    let publishing = state.all::<Zone>().filter(|zone| zone.publishes());
+    let zones = publishing.map(|zone| Command::Put {
+        object: Object::Zone(Zone {
+            publish: Some(PublishMode::Paused),
+            ..zone.clone()
+        }),
+        mode: PutMode::Apply,
+    });
+    webhooks.chain(syslog).chain(zones).collect()
 }
 
 /// Checks all of a backup, and describes it.

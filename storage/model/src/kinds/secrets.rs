@@ -106,9 +106,17 @@ impl Object {
         resealed == *other
     }
 
-    /// Whether it has no secret and needs none, although its kind can have one: a driver without a login.
+    /// Whether it has no secret and needs none, although its kind can have one: a driver without a login, or a zone
+    /// without `update_servers`.
     pub fn goes_without_secret(&self) -> bool {
-        matches!(self, Self::PowerDriver(driver) if driver.user.is_none() && driver.secret.is_none() && driver.secret_sealed.is_none())
+        match self {
+            Self::PowerDriver(driver) => {
+                driver.user.is_none() && driver.secret.is_none() && driver.secret_sealed.is_none()
+            }
+            // `against` refuses a secret that such a zone has all the same.
+            Self::Zone(zone) => zone.update_servers.is_empty(),
+            _ => false,
+        }
     }
 
     /// The object as everybody may read it. [`HIDDEN`] stands for passwords, for what is encrypted, and for the

@@ -4,8 +4,11 @@ use std::net::{Ipv4Addr, Ipv6Addr};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use super::{HelpGroup, Kind, ObjectKind, Subnet, Subnet6};
+use super::zone_publishing::{PublishMode, TsigAlgorithm};
+use super::{HelpGroup, Kind, ObjectKind, SecretField, Subnet, Subnet6};
 use crate::command::Rejection;
+use crate::compat::kept_by_put;
+use crate::records::Sealed;
 use crate::rules::invalid;
 use crate::state::State;
 use crate::values::address;
@@ -52,6 +55,35 @@ pub struct Zone {
     )]
     #[schemars(extend("examples" = [["192.0.2.53"]]))]
     pub forwarders: Vec<Ipv4Addr>,
+    /// Whether the fixed addresses of one name take turns at the top of the answers, to spread clients over them.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[schemars(extend("examples" = [true]), transform = kept_by_put)]
+    pub round_robin: bool,
+    /// The site's own DNS servers, to which the leader publishes A, AAAA and PTR records (RFC 2136): `ADDRESS` or
+    /// `ADDRESS:PORT`. It uses the first one that answers. To change them, you must give `tsig_secret` again.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(extend("examples" = [["192.0.2.53"]]), transform = kept_by_put)]
+    pub update_servers: Vec<String>,
+    /// What is sent to `update_servers`. Default: `all`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(extend("examples" = ["forward"]), transform = kept_by_put)]
+    pub publish: Option<PublishMode>,
+    /// The name of the TSIG key that signs the updates.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(extend("examples" = ["muster"]), transform = kept_by_put)]
+    pub tsig_key: Option<String>,
+    /// The algorithm of that key. Default: `hmac-sha256`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(extend("examples" = ["hmac-sha512"]), transform = kept_by_put)]
+    pub tsig_algorithm: Option<TsigAlgorithm>,
+    /// The secret of that key, in Base64. It is stored encrypted, and no answer shows it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(extend("examples" = ["YSBsb25nIHJhbmRvbSB0ZXh0"]), transform = kept_by_put)]
+    pub tsig_secret: Option<String>,
+    /// The secret, encrypted.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(skip)]
+    pub tsig_secret_sealed: Option<Sealed>,
 }
 
 /// A fixed record of a zone.
@@ -219,7 +251,7 @@ impl ZoneRecord {
 }
 
 /// Whether DNS can carry a name (RFC 1035 §2.3.4), and its last part is not that of an address.
-fn is_domain(name: &str) -> bool {
+pub(super) fn is_domain(name: &str) -> bool {
     let is_label = |it: &str| {
         (1..=63).contains(&it.len())
             && it
@@ -240,10 +272,13 @@ impl Zone {
 
     /// Whether any hosts have names here. A reverse zone has only its records.
     pub fn has_hosts(&self) -> bool {
-        let is_reverse = ["in-addr.arpa", "ip6.arpa"]
+        !self.is_reverse() && self.subnets.as_ref().is_none_or(|names| !names.is_empty())
+    }
+
+    pub(super) fn is_reverse(&self) -> bool {
+        ["in-addr.arpa", "ip6.arpa"]
             .iter()
-            .any(|end| self.name.ends_with(end));
-        !is_reverse && self.subnets.as_ref().is_none_or(|names| !names.is_empty())
+            .any(|end| self.name.ends_with(end))
     }
 
     /// Whether the hosts of a subnet have names here.
@@ -282,7 +317,21 @@ impl Kind for Zone {
         self.name.clone()
     }
 
-    fn against(&self, _: &State) -> Vec<Rejection> {
+    fn secret(&mut self) -> Option<SecretField<'_>> {
+        Some(SecretField {
+            name: "tsig_secret",
+            belongs_to: &["update_servers"],
+            plain: &mut self.tsig_secret,
+            sealed: &mut self.tsig_secret_sealed,
+        })
+    }
+
+    fn sealed(&self) -> Vec<(&str, &Sealed)> {
+        let secret = self.tsig_secret_sealed.iter();
+        secret.map(|sealed| ("tsig_secret", sealed)).collect()
+    }
+
+    fn against(&self, state: &State) -> Vec<Rejection> {
         let name = &self.name;
         if !is_domain(name) || *name != name.to_ascii_lowercase() {
             let problem = format!(
@@ -324,6 +373,7 @@ impl Kind for Zone {
             ));
         }
         found.extend(Self::against_forwarders("forwarders", &self.forwarders));
+        found.extend(self.against_publishing(state));
         found
     }
 

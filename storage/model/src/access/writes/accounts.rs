@@ -3,7 +3,7 @@
 
 use super::{Check, Denied};
 use crate::access::{Scope, Target, Verb};
-use crate::{Object, Role, Subnet6, Token, User};
+use crate::{Object, Role, Subnet6, Token, User, Zone};
 
 /// The settings that only administrators change: they decide who gets in, what is recorded, what BMCs are sent, or when
 /// the schema is raised.
@@ -52,6 +52,9 @@ impl Check<'_> {
             Object::Subnet6(subnet) if self.changes_virtual_ip(verb, subnet) => {
                 "service_address: you may not change a virtual IP".to_owned()
             }
+            Object::Zone(zone) if self.changes_publishing(verb, zone) => {
+                "its publishing decides where the nodes connect, and what they sign".to_owned()
+            }
             _ if self.sets_bmc_command(object) => {
                 "bmc.ssh: the BMC runs these commands with the stored password".to_owned()
             }
@@ -85,6 +88,16 @@ impl Check<'_> {
         let stored = self.state.get::<Subnet6>(&subnet.name);
         let wanted = subnet.service_address.filter(|_| verb != Verb::Delete);
         stored.and_then(|stored| stored.service_address) != wanted
+    }
+
+    fn changes_publishing(&self, verb: Verb, zone: &Zone) -> bool {
+        let stored = self.state.get::<Zone>(&zone.name);
+        let other = stored.filter(|_| verb != Verb::Delete).cloned();
+        let changed =
+            Object::Zone(other.unwrap_or_default()).changed_fields(&Object::Zone(zone.clone()));
+        changed
+            .iter()
+            .any(|field| Zone::PUBLISHING_FIELDS.contains(&field.as_str()))
     }
 
     /// Whether a user changes its own password, and nothing else.

@@ -1,0 +1,489 @@
+//! A zone publishes its names to a real BIND, whatever fails meanwhile, and leaves the records of others alone.
+
+use std::collections::BTreeSet;
+use std::fs;
+use std::net::Ipv4Addr;
+use std::process::Stdio;
+use std::time::Duration;
+
+use anyhow::{Result, ensure};
+use dhcproto::v4::DhcpOption;
+use muster_chaos::clients::dhcp::{Client, Port};
+use muster_chaos::lab::bind::{self, Bind, OPEN};
+use muster_chaos::lab::cluster::Cluster;
+use muster_chaos::lab::daemon::Daemon;
+use muster_chaos::lab::ipv6::{self, Families};
+use muster_chaos::lab::{Lab, content, wait_until};
+
+use crate::{MAC, TIMEOUT, with_logs};
+
+/// The zone of the server. Muster's zone is a domain inside it.
+const FORWARD: &str = "example.org";
+const REVERSE: &str = "77.10.in-addr.arpa";
+const REVERSE6: &str = "8.b.d.0.1.0.0.2.ip6.arpa";
+
+/// The IPv6 address of [`MAC`], and its reverse name.
+const ADDRESS6: &str = "2001:db8:77:0:5054:ff:fe00:50";
+const NAME6: &str = "0.5.0.0.0.0.e.f.f.f.0.0.4.5.0.5.0.0.0.0.7.7.0.0.8.b.d.0.1.0.0.2.ip6.arpa.";
+
+/// What others change on the server is found by a check that runs every half minute.
+const CHECKED: Duration = Duration::from_secs(120);
+
+fn zone() -> String {
+    format!(
+        "{{kind: zone, name: lab.example.org, update_servers: [{}], tsig_key: muster, tsig_secret: {}}}",
+        bind::ADDRESS,
+        bind::SECRET
+    )
+}
+
+fn patch(cluster: &Cluster, kind: &str, key: &str, fields: &str) -> Result<()> {
+    cluster
+        .cli(&[kind, "patch", key, "-p", fields])?
+        .ok()
+        .map(drop)
+}
+
+fn patch_zone(cluster: &Cluster, fields: &str) -> Result<()> {
+    patch(cluster, "zones", "lab.example.org", fields)
+}
+
+fn reserve(cluster: &Cluster, name: &str, last: u8) -> Result<()> {
+    cluster.apply(&format!(
+        "{{kind: reservation, address: 10.77.0.{last}, mac: '52:54:00:00:01:{last:02x}', name: {name}}}"
+    ))
+}
+
+fn unreserve(cluster: &Cluster, last: u8) -> Result<()> {
+    let address = format!("10.77.0.{last}");
+    cluster
+        .cli(&["reservations", "delete", &address])?
+        .ok()
+        .map(drop)
+}
+
+fn lease(port: &Port, number: u32, name: &str) -> Result<Ipv4Addr> {
+    let mut client = Client::numbered(7, number);
+    client.options.push(DhcpOption::Hostname(name.to_owned()));
+    Ok(port.bind(&client)?.address())
+}
+
+/// The A and the PTR record of a host.
+fn host(name: &str, address: impl Into<Ipv4Addr>) -> Vec<String> {
+    let address = address.into();
+    let [.., last] = address.octets();
+    vec![
+        format!("{name}.lab.example.org. 60 A {address}"),
+        format!("{last}.0.77.10.in-addr.arpa. 60 PTR {name}.lab.example.org."),
+    ]
+}
+
+fn host6(name: &str) -> Vec<String> {
+    vec![
+        format!("{name}.lab.example.org. 60 AAAA {ADDRESS6}"),
+        format!("{NAME6} 60 PTR {name}.lab.example.org."),
+    ]
+}
+
+fn lines(records: &[&str]) -> Vec<String> {
+    records.iter().map(ToString::to_string).collect()
+}
+
+/// Waits until the zones have exactly these records, apart from those of the nodes, and no marker without records.
+fn expect(bind: &Bind, zones: &[&str], what: &str, expected: &[&Vec<String>]) -> Result<()> {
+    let expected: BTreeSet<String> = expected.iter().copied().flatten().cloned().collect();
+    wait_until(what, CHECKED, || {
+        let mut found = BTreeSet::new();
+        for zone in zones {
+            found.extend(bind.records(zone)?);
+        }
+        for marker in found
+            .iter()
+            .filter_map(|record| record.strip_prefix("_muster."))
+        {
+            let name = format!("{} ", marker.split(' ').next().unwrap_or_default());
+            ensure!(
+                found.iter().any(|record| record.starts_with(&name)),
+                "only a marker: {marker}"
+            );
+        }
+        let is_of_node =
+            |record: &str| (1..=3).any(|node| record.contains(&format!("n{node}.lab.")));
+        found.retain(|record| !record.starts_with("_muster.") && !is_of_node(record));
+        let missing: Vec<_> = expected.difference(&found).collect();
+        let surplus: Vec<_> = found.difference(&expected).collect();
+        ensure!(
+            found == expected,
+            "missing: {missing:#?}, surplus: {surplus:#?}"
+        );
+        Ok(Some(()))
+    })
+}
+
+/// Waits until `doctor` says a text, or no longer says it.
+fn doctor(cluster: &Cluster, text: &str, is_said: bool) -> Result<()> {
+    wait_until(&format!("doctor about `{text}`"), CHECKED, || {
+        let said = cluster.cli(&["doctor"])?.stdout;
+        ensure!(
+            said.contains(r#""check""#) && said.contains(text) == is_said,
+            "{said}"
+        );
+        Ok(Some(()))
+    })
+}
+
+fn metric(cluster: &Cluster, name: &str, is_right: impl Fn(f64) -> bool) -> Result<()> {
+    wait_until(name, TIMEOUT, || {
+        let value = cluster.node(cluster.leader()?).metric(name)?;
+        ensure!(is_right(value), "it is {value}");
+        Ok(Some(()))
+    })
+}
+
+#[test]
+#[ignore = "needs the lab"]
+fn bind_has_the_right_records_after_leases_a_rename_an_expiry_its_restart_and_a_killed_leader()
+-> Result<()> {
+    let cluster = Cluster::found_in(Lab::with(Families::Both)?, 3)?;
+    with_logs(&cluster, || {
+        let zones = [FORWARD, REVERSE, REVERSE6];
+        let mut bind = Bind::new(cluster.lab())?;
+        let config = zones.map(|zone| (zone, OPEN));
+        bind.start("hmac-sha256", &config)?;
+        let foreign = lines(&["www.lab.example.org. 300 A 192.0.2.80"]);
+        bind.update(&[&format!("add {}", foreign[0])])?;
+        let machine = format!("{{kind: machine, name: web1, macs: ['{MAC}']}}");
+        cluster.apply(&format!(
+            "{}---\n{machine}\n---\n{}",
+            content::SUBNET,
+            zone()
+        ))?;
+        ipv6::serve(&cluster, "")?;
+
+        let port = Port::direct(&cluster.lab().host("clients", None)?)?;
+        let address = port
+            .bind(&Client::new([0x52, 0x54, 0, 0, 0, 0x50]))?
+            .address();
+        let web1 = cluster.lab().client(MAC)?;
+        web1.run("sysctl", &["-w", "net.ipv6.conf.eth0.disable_ipv6=0"])?;
+        ipv6::wait_link_local(&web1, "eth0")?;
+        let mut dhclient = web1.command("dhclient");
+        dhclient.args([
+            "-6",
+            "-d",
+            "--no-pid",
+            "-cf",
+            "/dev/null",
+            "-sf",
+            "/bin/true",
+            "-lf",
+        ]);
+        dhclient
+            .arg(cluster.lab().dir().join("leases6"))
+            .arg("eth0");
+        let _dhclient = Daemon::start(dhclient.stderr(Stdio::null()))?;
+        let laptop = host("laptop", lease(&port, 1, "Laptop")?);
+        lease(&port, 2, "www")?;
+        let (web, web6) = (host("web1", address), host6("web1"));
+        expect(
+            &bind,
+            &zones,
+            "the leases",
+            &[&foreign, &laptop, &web, &web6],
+        )?;
+        doctor(&cluster, "did not make for www.lab.example.org", true)?;
+        let conflicts = r#"muster_dns_update_names{zone="lab.example.org",state="conflict""#;
+        metric(&cluster, conflicts, |count| count == 1.0)?;
+
+        cluster.cli(&["machines", "rename", "web1", "db1"])?.ok()?;
+        let db = [host("db1", address), host6("db1")].concat();
+        let tablet = host("tablet", lease(&port, 1, "tablet")?);
+        expect(&bind, &zones, "the new names", &[&foreign, &db, &tablet])?;
+
+        patch(&cluster, "settings", "cluster", "lease_margin_secs: 1")?;
+        patch(&cluster, "subnets", "lab", "lease_secs: 15")?;
+        let guest = host("guest", lease(&port, 3, "guest")?);
+        patch(&cluster, "subnets", "lab", "lease_secs: 3600")?;
+        expect(
+            &bind,
+            &zones,
+            "a short lease",
+            &[&foreign, &db, &tablet, &guest],
+        )?;
+        expect(&bind, &zones, "its expiry", &[&foreign, &db, &tablet])?;
+
+        // DHCP goes on without the server, and both the new and the ended name follow.
+        bind.kill();
+        let phone = host("phone", lease(&port, 1, "phone")?);
+        doctor(&cluster, "10.77.0.53:53 cannot be reached", true)?;
+        metric(&cluster, "muster_dns_update_delay_seconds", |secs| {
+            secs > 0.0
+        })?;
+        bind.start("hmac-sha256", &config)?;
+        expect(
+            &bind,
+            &zones,
+            "the restart of BIND",
+            &[&foreign, &db, &phone],
+        )?;
+
+        // Only the leader that is killed has known that these names are on the server.
+        bind.kill();
+        cluster.cli(&["machines", "delete", "db1"])?.ok()?;
+        let watch = host("watch", lease(&port, 1, "watch")?);
+        cluster.node(cluster.wait_leader(TIMEOUT)?).kill()?;
+        cluster.wait_leader(TIMEOUT)?;
+        let printer = host("printer", lease(&port, 4, "printer")?);
+        bind.start("hmac-sha256", &config)?;
+        expect(
+            &bind,
+            &zones,
+            "the new leader",
+            &[&foreign, &watch, &printer],
+        )?;
+        doctor(&cluster, "cannot be reached", false)?;
+        metric(&cluster, "muster_dns_update_delay_seconds", |secs| {
+            secs == 0.0
+        })?;
+
+        patch_zone(&cluster, "publish: withdraw")?;
+        expect(&bind, &zones, "the withdrawal", &[&foreign])?;
+        metric(&cluster, "muster_dns_update_names", |count| count == 0.0)?;
+        ensure!(bind.records(FORWARD)?.len() == 1 && bind.records(REVERSE)?.is_empty());
+        ensure!(
+            cluster
+                .nodes()
+                .iter()
+                .all(|node| !node.log().contains(bind::SECRET))
+        );
+        Ok(())
+    })
+}
+
+#[test]
+#[ignore = "needs the lab"]
+fn what_others_write_at_a_published_name_stays_as_it_is() -> Result<()> {
+    let cluster = Cluster::found(1)?;
+    with_logs(&cluster, || {
+        let zones = [FORWARD, REVERSE];
+        let mut bind = Bind::new(cluster.lab())?;
+        bind.start("hmac-sha256", &zones.map(|zone| (zone, OPEN)))?;
+        let before = lines(&[
+            "*.lab.example.org. 300 A 192.0.2.1",
+            "alias.lab.example.org. 300 CNAME example.org.",
+            "static.lab.example.org. 300 A 10.77.0.26",
+            "edited.lab.example.org. 300 TXT \"rack 7\"",
+        ]);
+        before
+            .iter()
+            .try_for_each(|record| bind.update(&[&format!("add {record}")]))?;
+        cluster.apply(&format!("{}---\n{}", content::SUBNET, zone()))?;
+        let names = ["edited", "shared", "dual", "lost", "alias", "static"];
+        names
+            .into_iter()
+            .zip(21..)
+            .try_for_each(|(name, last)| reserve(&cluster, name, last))?;
+        let at = |name: &str, last: u8| host(name, [10, 77, 0, last]);
+        let of_static = at("static", 26).split_off(1);
+        let made = [
+            at("edited", 21),
+            at("shared", 22),
+            at("dual", 23),
+            at("lost", 24),
+        ]
+        .concat();
+        expect(
+            &bind,
+            &zones,
+            "the free names",
+            &[&before, &made, &of_static],
+        )?;
+        doctor(&cluster, "did not make for alias.lab.example.org\"", true)?;
+
+        let later = lines(&[
+            "edited.lab.example.org. 60 A 192.0.2.21",
+            "shared.lab.example.org. 60 A 192.0.2.22",
+            "dual.lab.example.org. 600 AAAA 2001:db8::23",
+        ]);
+        bind.update(&[
+            "delete edited.lab.example.org A",
+            "delete lost.lab.example.org A",
+        ])?;
+        later
+            .iter()
+            .try_for_each(|record| bind.update(&[&format!("add {record}")]))?;
+        for (name, last) in [("shared", 22), ("dual", 23)] {
+            reserve(&cluster, name, last + 10)?;
+            unreserve(&cluster, last)?;
+        }
+        let made = [at("lost", 24), at("dual", 33)].concat();
+        expect(
+            &bind,
+            &zones,
+            "the edits",
+            &[&before, &later, &made, &of_static],
+        )?;
+        doctor(
+            &cluster,
+            "edited.lab.example.org, shared.lab.example.org",
+            true,
+        )?;
+
+        bind.update(&["delete shared.lab.example.org A"])?;
+        let (later, made) = (
+            vec![later[0].clone(), later[2].clone()],
+            [made, at("shared", 32)].concat(),
+        );
+        expect(
+            &bind,
+            &zones,
+            "a freed name",
+            &[&before, &later, &made, &of_static],
+        )?;
+
+        patch_zone(&cluster, "ttl_secs: 120")?;
+        let longer = [made, of_static].concat();
+        let longer = longer
+            .iter()
+            .map(|record| record.replace(" 60 ", " 120 "))
+            .collect();
+        expect(&bind, &zones, "a new TTL", &[&before, &later, &longer])?;
+        patch_zone(&cluster, "publish: withdraw")?;
+        expect(&bind, &zones, "the withdrawal", &[&before, &later])
+    })
+}
+
+#[test]
+#[ignore = "needs the lab"]
+fn doctor_says_what_the_server_refuses_and_the_rest_is_published() -> Result<()> {
+    let cluster = Cluster::found(1)?;
+    with_logs(&cluster, || {
+        let mut bind = Bind::new(cluster.lab())?;
+        let picky = "update-policy { deny muster name boss.lab.example.org ANY; grant muster zonesub ANY; }; \
+                     allow-transfer { key admin; };";
+        bind.start("hmac-sha512", &[(FORWARD, picky)])?;
+        cluster.apply(&format!("{}---\n{}", content::SUBNET, zone()))?;
+        reserve(&cluster, "boss", 21)?;
+        reserve(&cluster, "clerk", 22)?;
+        doctor(&cluster, "BADKEY", true)?;
+        patch_zone(
+            &cluster,
+            "{tsig_algorithm: hmac-sha512, tsig_secret: d3Jvbmcgc2VjcmV0}",
+        )?;
+        doctor(&cluster, "BADSIG", true)?;
+        metric(&cluster, "muster_dns_update_up", |up| up == 0.0)?;
+
+        // Nothing listens at the first server.
+        let servers = format!("['{0}:54', {0}]", bind::ADDRESS);
+        patch_zone(
+            &cluster,
+            &format!(
+                "{{update_servers: {servers}, tsig_secret: {}}}",
+                bind::SECRET
+            ),
+        )?;
+        let clerk = host("clerk", [10, 77, 0, 22]);
+        expect(
+            &bind,
+            &[FORWARD],
+            "the allowed name",
+            &[&clerk[..1].to_vec()],
+        )?;
+        doctor(
+            &cluster,
+            "answers REFUSED to updates of example.org for boss.lab.example.org",
+            true,
+        )?;
+        doctor(&cluster, "has no zone for 0.77.10.in-addr.arpa", true)?;
+        doctor(&cluster, "does not transfer example.org", true)?;
+
+        // Without a transfer, the task that follows new settings still recognises its names.
+        bind.start("hmac-sha1", &[(FORWARD, picky), (REVERSE, "")])?;
+        patch_zone(&cluster, "tsig_algorithm: hmac-sha1")?;
+        doctor(
+            &cluster,
+            "answers REFUSED to updates of 77.10.in-addr.arpa",
+            true,
+        )?;
+        unreserve(&cluster, 22)?;
+        expect(&bind, &[FORWARD], "an ended name", &[])?;
+
+        bind.start("hmac-sha1", &[(FORWARD, OPEN), (REVERSE, OPEN)])?;
+        expect(
+            &bind,
+            &[FORWARD, REVERSE],
+            "the open server",
+            &[&host("boss", [10, 77, 0, 21])],
+        )?;
+        doctor(&cluster, "dns-updates", false)
+    })
+}
+
+#[test]
+#[ignore = "needs the lab"]
+fn a_restored_cluster_owns_its_records_and_sends_only_what_has_changed() -> Result<()> {
+    /// Enough for a transfer of several messages.
+    const HOSTS: u32 = 1000;
+    let cluster = Cluster::found(1)?;
+    with_logs(&cluster, || {
+        let mut bind = Bind::new(cluster.lab())?;
+        let (zones, node) = ([FORWARD, REVERSE], cluster.node(0));
+        let config = zones.map(|zone| (zone, OPEN));
+        bind.start("hmac-sha256", &config)?;
+        let mut site = format!(
+            "{{kind: subnet, name: big, cidr: 10.77.16.0/20}}\n---\n{}---\n{}",
+            content::SUBNET,
+            zone()
+        );
+        let mut many = Vec::new();
+        for number in 0..HOSTS {
+            let (high, low) = (16 + number / 200, 1 + number % 200);
+            let (name, address) = (
+                format!("h{number}.lab.example.org"),
+                format!("10.77.{high}.{low}"),
+            );
+            site += &format!(
+                "\n---\n{{kind: reservation, address: {address}, mac: '02:00:00:00:{high:02x}:{low:02x}', name: {name}}}"
+            );
+            many.push(format!("{name}. 60 A {address}"));
+            many.push(format!("{low}.{high}.77.10.in-addr.arpa. 60 PTR {name}."));
+        }
+        cluster.apply(&site)?;
+        expect(&bind, &zones, "all hosts", &[&many])?;
+
+        cluster.cli(&["cluster", "rotate-keys"])?.ok()?;
+        let place = |name: &str| cluster.lab().dir().join(name).display().to_string();
+        let (file, passphrase) = (place("backup"), place("passphrase"));
+        fs::write(&passphrase, "a long passphrase\n")?;
+        node.cli(&["backup", &file, "--passphrase-file", &passphrase])?
+            .ok()?;
+        reserve(&cluster, "later", 21)?;
+        expect(
+            &bind,
+            &zones,
+            "a later name",
+            &[&many, &host("later", [10, 77, 0, 21])],
+        )?;
+
+        node.stop(TIMEOUT)?;
+        bind.start("hmac-sha256", &config)?;
+        fs::remove_dir_all(node.data_dir())?;
+        node.cli(&["restore", &file, "--passphrase-file", &passphrase])?
+            .ok()?;
+        node.start()?;
+        node.wait_serving(TIMEOUT)?;
+        cluster.cli(&["cluster", "resume"])?.ok()?;
+        expect(&bind, &zones, "the restore", &[&many])?;
+        metric(&cluster, "muster_dns_update_delay_seconds", |secs| {
+            secs == 0.0
+        })?;
+        doctor(&cluster, "dns-updates", false)?;
+        let log = bind.log();
+        let requests = log
+            .lines()
+            .filter(|line| line.contains("key muster"))
+            .count();
+        ensure!(requests < 100, "{log}");
+        Ok(())
+    })
+}

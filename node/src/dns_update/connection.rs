@@ -1,0 +1,300 @@
+//! Signed requests to the site's DNS server, over TCP. Queries are signed too, because a key can select a view.
+
+use std::io;
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use hickory_proto::ProtoError;
+use hickory_proto::op::{Header, Message, MessageType, OpCode, Query, ResponseCode};
+use hickory_proto::rr::rdata::TSIG;
+use hickory_proto::rr::{Name, RData, Record, RecordType};
+use hickory_proto::serialize::binary::{BinDecodable as _, BinDecoder, DecodeError};
+use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+use tokio::net::TcpStream;
+
+use super::plan::Plan;
+use super::tsig::{Key, KeyError, Verifier};
+
+/// How long a server may take to accept a connection or to send one message. It syncs its disk for each update.
+const TIMEOUT: Duration = Duration::from_secs(10);
+
+/// The longest update. hickory cuts a message off at 64 KiB, and would so drop a part of it.
+const UPDATE_BYTES_MAX: usize = 48_000;
+
+/// The most records of a transfer. A million leases have two million in one zone.
+const TRANSFER_RECORDS_MAX: usize = 20_000_000;
+
+/// The types that are decoded. A zone can have others that hickory refuses.
+const READ_TYPES: [RecordType; 6] = [
+    RecordType::A,
+    RecordType::AAAA,
+    RecordType::PTR,
+    RecordType::TXT,
+    RecordType::SOA,
+    RecordType::TSIG,
+];
+
+/// Why a server cannot be used at all.
+#[derive(Debug, thiserror::Error)]
+pub enum Error {
+    #[error(transparent)]
+    Io(#[from] io::Error),
+    #[error("no reply within {TIMEOUT:?}")]
+    Timeout,
+    #[error("its reply cannot be read: {0}")]
+    Malformed(#[from] DecodeError),
+    #[error("its reply does not belong to the request")]
+    Unrelated,
+    #[error("the request cannot be written: {0}")]
+    Encoding(#[from] ProtoError),
+    #[error(transparent)]
+    Key(#[from] KeyError),
+}
+
+/// The code with which a server has turned down one request.
+pub type Refusal = ResponseCode;
+
+/// What has become of an update.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Verdict {
+    Applied,
+    /// A prerequisite does not hold.
+    Outdated,
+    Refused(Refusal),
+}
+
+/// A zone of the server.
+pub struct Soa {
+    pub apex: Name,
+    pub serial: u32,
+}
+
+/// One message of the server, with the records of its answer and authority sections.
+struct Reply {
+    header: Header,
+    records: Vec<Record>,
+}
+
+/// The servers of a zone. It stays with one until that fails.
+pub struct Connection {
+    /// The one in use is the first.
+    servers: Vec<SocketAddr>,
+    key: Key,
+    stream: Option<TcpStream>,
+}
+
+impl Connection {
+    pub fn new(servers: Vec<SocketAddr>, key: Key) -> Self {
+        Self {
+            servers,
+            key,
+            stream: None,
+        }
+    }
+
+    /// The server in use.
+    pub fn server(&self) -> Option<SocketAddr> {
+        self.servers.first().copied()
+    }
+
+    /// Servers close idle connections, so none is kept. The next request opens one.
+    pub fn close(&mut self) {
+        self.stream = None;
+    }
+
+    /// Turns to the next server, after an [`Error`].
+    pub fn fail_over(&mut self) {
+        self.close();
+        let failed = self.servers.len().min(1);
+        self.servers.rotate_left(failed);
+    }
+
+    /// The zone that has a name, if the server is authoritative for it.
+    pub async fn zone_of(&mut self, name: &Name) -> Result<Option<Soa>, Error> {
+        let reply = self.ask(query(name, RecordType::SOA)).await?;
+        let zone = reply.records.iter().find_map(|record| {
+            let soa = soa_of(record)?;
+            soa.apex.zone_of(name).then_some(soa)
+        });
+        Ok(zone.filter(|_| reply.header.metadata.authoritative))
+    }
+
+    /// The records of a name with one type.
+    pub async fn lookup(
+        &mut self,
+        name: &Name,
+        kind: RecordType,
+    ) -> Result<Result<Vec<RData>, Refusal>, Error> {
+        let reply = self.ask(query(name, kind)).await?;
+        let records = reply.records.into_iter();
+        let records = records.filter(|record| record.name == *name && record.record_type() == kind);
+        Ok(match reply.header.metadata.response_code {
+            ResponseCode::NoError | ResponseCode::NXDomain => {
+                Ok(records.map(|record| record.data).collect())
+            }
+            code => Err(code),
+        })
+    }
+
+    /// Sends plans as one update. The server applies all of them or none.
+    pub async fn update(&mut self, apex: &Name, plans: &[Plan]) -> Result<Verdict, Error> {
+        let mut message = query(apex, RecordType::SOA);
+        message.metadata.op_code = OpCode::Update;
+        // RFC 2136 §2: these sections have the prerequisites and the updates.
+        for plan in plans {
+            message.answers.extend_from_slice(&plan.prerequisites);
+            message.authorities.extend_from_slice(&plan.updates);
+        }
+        if message.to_vec()?.len() > UPDATE_BYTES_MAX {
+            return Ok(Verdict::Refused(ResponseCode::FormErr));
+        }
+        Ok(
+            match self.ask(message).await?.header.metadata.response_code {
+                ResponseCode::NoError => Verdict::Applied,
+                ResponseCode::YXRRSet | ResponseCode::NXRRSet => Verdict::Outdated,
+                code => Verdict::Refused(code),
+            },
+        )
+    }
+
+    /// Passes each record of a zone to `take` (RFC 5936). They count only if the result is `Ok(Ok(()))`.
+    pub async fn transfer(
+        &mut self,
+        apex: &Name,
+        mut take: impl FnMut(Record),
+    ) -> Result<Result<(), Refusal>, Error> {
+        // A server may close the connection after a transfer, so it has one of its own.
+        let mut stream = connect(self.server()).await?;
+        let mut request = query(apex, RecordType::AXFR);
+        let mut verifier = send(&mut stream, &self.key, &mut request).await?;
+        let (mut soas, mut count) = (0, 0);
+        // The zone's SOA comes first and last.
+        while soas < 2 {
+            let reply = receive(&mut stream, &request, &mut verifier).await?;
+            count += usize::from(reply.header.counts.answers.max(1));
+            match reply.header.metadata.response_code {
+                ResponseCode::NoError if count <= TRANSFER_RECORDS_MAX => {}
+                ResponseCode::NoError => return Ok(Err(ResponseCode::FormErr)),
+                code => return Ok(Err(code)),
+            }
+            for record in reply.records {
+                soas += usize::from(soa_of(&record).is_some());
+                take(record);
+            }
+        }
+        match verifier.is_complete() {
+            true => Ok(Ok(())),
+            false => Err(KeyError::NotSigned.into()),
+        }
+    }
+
+    async fn ask(&mut self, mut request: Message) -> Result<Reply, Error> {
+        let mut stream = match self.stream.take() {
+            Some(stream) => stream,
+            None => connect(self.server()).await?,
+        };
+        let mut verifier = send(&mut stream, &self.key, &mut request).await?;
+        let reply = receive(&mut stream, &request, &mut verifier).await?;
+        self.stream = Some(stream);
+        Ok(reply)
+    }
+}
+
+fn query(name: &Name, kind: RecordType) -> Message {
+    let mut message = Message::new(rand::random(), MessageType::Query, OpCode::Query);
+    message.queries.push(Query::query(name.clone(), kind));
+    message
+}
+
+fn soa_of(record: &Record) -> Option<Soa> {
+    let RData::SOA(soa) = &record.data else {
+        return None;
+    };
+    Some(Soa {
+        apex: record.name.clone(),
+        serial: soa.serial,
+    })
+}
+
+async fn in_time<T>(work: impl Future<Output = io::Result<T>>) -> Result<T, Error> {
+    let result = tokio::time::timeout(TIMEOUT, work).await;
+    Ok(result.map_err(|_| Error::Timeout)??)
+}
+
+async fn connect(server: Option<SocketAddr>) -> Result<TcpStream, Error> {
+    let server = server.ok_or_else(|| io::Error::from(io::ErrorKind::AddrNotAvailable))?;
+    let stream = in_time(TcpStream::connect(server)).await?;
+    stream.set_nodelay(true)?;
+    Ok(stream)
+}
+
+async fn send<'a>(
+    stream: &mut TcpStream,
+    key: &'a Key,
+    request: &mut Message,
+) -> Result<Verifier<'a>, Error> {
+    let verifier = key.sign(request)?;
+    let bytes = request.to_vec()?;
+    let length = u16::try_from(bytes.len()).map_err(io::Error::other)?;
+    in_time(stream.write_all(&[&length.to_be_bytes(), bytes.as_slice()].concat())).await?;
+    Ok(verifier)
+}
+
+async fn receive(
+    stream: &mut TcpStream,
+    request: &Message,
+    verifier: &mut Verifier<'_>,
+) -> Result<Reply, Error> {
+    let mut bytes = vec![0; usize::from(in_time(stream.read_u16()).await?)];
+    in_time(stream.read_exact(&mut bytes)).await?;
+    let (reply, signature) = read_reply(&bytes)?;
+    if reply.header.metadata.id != request.metadata.id {
+        return Err(Error::Unrelated);
+    }
+    if let Some((start, _)) = signature {
+        // RFC 8945 §4.3.2: the MAC is that of the message without its TSIG record.
+        bytes.truncate(start);
+        let additionals = reply.header.counts.additionals.saturating_sub(1);
+        if let Some(count) = bytes.get_mut(10..12) {
+            count.copy_from_slice(&additionals.to_be_bytes());
+        }
+    }
+    verifier.check(&bytes, signature.as_ref().map(|(_, signature)| signature))?;
+    Ok(reply)
+}
+
+/// Also returns the signature, with the position of its record.
+fn read_reply(bytes: &[u8]) -> Result<(Reply, Option<(usize, TSIG)>), DecodeError> {
+    let mut decoder = BinDecoder::new(bytes);
+    let header = Header::read(&mut decoder)?;
+    for _ in 0..header.counts.queries {
+        Query::read(&mut decoder)?;
+    }
+    let mut records = Vec::new();
+    for _ in 0..u32::from(header.counts.answers) + u32::from(header.counts.authorities) {
+        records.extend(read_record(&mut decoder)?);
+    }
+    let mut signature = None;
+    for _ in 0..header.counts.additionals {
+        let start = decoder.index();
+        signature = match read_record(&mut decoder)?.map(|record| record.data) {
+            Some(RData::TSIG(signature)) => Some((start, signature)),
+            _ => None,
+        };
+    }
+    Ok((Reply { header, records }, signature))
+}
+
+/// Skips a record that is not of the [`READ_TYPES`].
+fn read_record(decoder: &mut BinDecoder<'_>) -> Result<Option<Record>, DecodeError> {
+    /// The bytes of the class and the TTL.
+    const SKIPPED: usize = 6;
+    let mut at_start = decoder.clone(u16::try_from(decoder.index()).unwrap_or(u16::MAX));
+    Name::read(decoder)?;
+    let kind = RecordType::from(decoder.read_u16()?.unverified());
+    decoder.read_slice(SKIPPED)?;
+    let length = decoder.read_u16()?.unverified();
+    decoder.read_slice(usize::from(length))?;
+    let is_read = READ_TYPES.contains(&kind);
+    is_read.then(|| Record::read(&mut at_start)).transpose()
+}

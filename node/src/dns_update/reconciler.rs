@@ -1,0 +1,406 @@
+//! Brings the server to the wanted records, one update at a time.
+//!
+//! Most changes go by the known markers, many in one update. If a prerequisite of that fails, each name is read and
+//! changed by itself.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use hickory_proto::rr::{Name, RecordType};
+use muster_storage::model::RecordValue;
+use muster_storage::state::DnsKey;
+use rand::seq::IndexedRandom as _;
+use tokio::time::Instant;
+
+use super::connection::{Connection, Error, Refusal, Verdict};
+use super::markers::{Marker, Owner};
+use super::names::{self, Records, addresses, domain_of, types_of, value_of};
+use super::plan::{Plan, Planner};
+use super::queue::Queue;
+use super::server_zone::{Outcome, ServerZone};
+use super::status::{Unpublished, ZoneStatus};
+use super::wanted::Wanted;
+
+/// The most names in one update.
+const BATCH_MAX: usize = 64;
+
+/// The shortest time between two looks at the serials of the server's zones.
+const CHECK_MIN: Duration = Duration::from_secs(30);
+
+/// With many zones it is so long for each, so that an idle site sends only a few queries a minute.
+const CHECK_PER_ZONE: Duration = Duration::from_secs(10);
+
+pub struct Reconciler {
+    pub connection: Connection,
+    pub queue: Queue,
+    owner: Owner,
+    ttl: u32,
+    /// The apex of the server's zone for each domain that has been asked for. None if it has none.
+    apexes: BTreeMap<Name, Option<Name>>,
+    /// By their apexes.
+    zones: BTreeMap<Name, ServerZone>,
+    /// The wanted keys of the domains without a zone.
+    homeless: BTreeMap<Name, BTreeSet<DnsKey>>,
+    next_check: Instant,
+}
+
+/// What a key has after the work on it.
+type Settled = (Option<Marker>, Outcome);
+
+impl Reconciler {
+    pub fn new(connection: Connection, owner: Owner, ttl: u32) -> Self {
+        Self {
+            connection,
+            queue: Queue::default(),
+            owner,
+            ttl,
+            apexes: BTreeMap::new(),
+            zones: BTreeMap::new(),
+            homeless: BTreeMap::new(),
+            next_check: Instant::now() + CHECK_MIN,
+        }
+    }
+
+    /// Does the next piece of work. Returns false if there is none. After an error, the work is still due.
+    pub async fn step(&mut self, wanted: &Wanted) -> Result<bool, Error> {
+        if Instant::now() >= self.next_check {
+            self.check(wanted).await?;
+        }
+        let Some(first) = self.queue.round().next().cloned() else {
+            return Ok(false);
+        };
+        let Some(domain) = domain_of(&first) else {
+            self.queue.remove(&first);
+            return Ok(true);
+        };
+        if !self.apexes.contains_key(&domain) {
+            self.locate(&domain, wanted).await?;
+        }
+        // Names and addresses never share a domain, so no PTR record is decided together with its name.
+        let round = self.queue.round().take(BATCH_MAX);
+        let batch = round.take_while(|key| domain_of(key).as_ref() == Some(&domain));
+        let batch: Vec<_> = batch.cloned().collect();
+        match self.apexes.get(&domain).cloned().flatten() {
+            Some(apex) => self.publish(&apex, batch, wanted).await?,
+            None => self.set_aside(domain, batch, wanted),
+        }
+        Ok(true)
+    }
+
+    /// Asks which zone has a domain, and reads that zone if it is new.
+    async fn locate(&mut self, domain: &Name, wanted: &Wanted) -> Result<(), Error> {
+        let soa = self.connection.zone_of(domain).await?;
+        if let Some(soa) = &soa {
+            if !self.zones.contains_key(&soa.apex) {
+                let mut zone = ServerZone::new();
+                let keys = zone
+                    .check(&mut self.connection, soa, &self.owner, wanted)
+                    .await?;
+                self.queue.extend(keys);
+                self.zones.insert(soa.apex.clone(), zone);
+                self.ask_again_below(&soa.apex);
+            }
+            self.queue
+                .extend(self.homeless.remove(domain).into_iter().flatten());
+        }
+        self.apexes.insert(domain.clone(), soa.map(|soa| soa.apex));
+        Ok(())
+    }
+
+    /// Looks for changes by others, and for zones that the server has got since.
+    async fn check(&mut self, wanted: &Wanted) -> Result<(), Error> {
+        for apex in self.zones.keys().cloned().collect::<Vec<_>>() {
+            let soa = self.connection.zone_of(&apex).await?;
+            match soa
+                .filter(|soa| soa.apex == apex)
+                .zip(self.zones.get_mut(&apex))
+            {
+                Some((soa, zone)) => {
+                    let keys = zone
+                        .check(&mut self.connection, &soa, &self.owner, wanted)
+                        .await?;
+                    self.queue.extend(keys);
+                }
+                None => self.forget(&apex),
+            }
+        }
+        for domain in self.some_absent_domains() {
+            self.locate(&domain, wanted).await?;
+        }
+        let count = u32::try_from(self.zones.len()).unwrap_or(u32::MAX);
+        self.next_check = Instant::now() + CHECK_PER_ZONE.saturating_mul(count).max(CHECK_MIN);
+        Ok(())
+    }
+
+    /// A site can have thousands of networks without a reverse zone, so a check asks only for a few domains: one in which
+    /// names wait, one in which addresses do, and one that may have only old records.
+    fn some_absent_domains(&self) -> Vec<Name> {
+        let mut groups = [Vec::new(), Vec::new(), Vec::new()];
+        let [of_names, of_addresses, empty] = &mut groups;
+        for (domain, _) in self.apexes.iter().filter(|(_, apex)| apex.is_none()) {
+            match self.homeless.get(domain).and_then(BTreeSet::first) {
+                Some(DnsKey::Name(_)) => of_names.push(domain),
+                Some(DnsKey::Address(_)) => of_addresses.push(domain),
+                None => empty.push(domain),
+            }
+        }
+        let chosen = groups
+            .iter()
+            .filter_map(|group| group.choose(&mut rand::rng()));
+        chosen.map(|domain| Name::clone(domain)).collect()
+    }
+
+    /// A new zone may also be that of other domains that had none.
+    fn ask_again_below(&mut self, apex: &Name) {
+        self.apexes
+            .retain(|domain, known| known.is_some() || !apex.zone_of(domain));
+        for (_, keys) in self
+            .homeless
+            .iter_mut()
+            .filter(|(domain, _)| apex.zone_of(domain))
+        {
+            self.queue.extend(std::mem::take(keys));
+        }
+    }
+
+    /// Looks for the keys of a zone anew, because the server no longer has it.
+    fn forget(&mut self, apex: &Name) {
+        self.apexes.retain(|_, known| known.as_ref() != Some(apex));
+        self.queue.extend(
+            self.zones
+                .remove(apex)
+                .into_iter()
+                .flat_map(ServerZone::into_keys),
+        );
+    }
+
+    fn set_aside(&mut self, domain: Name, batch: Vec<DnsKey>, wanted: &Wanted) {
+        let keys = self.homeless.entry(domain).or_default();
+        for key in batch {
+            self.queue.remove(&key);
+            match wanted.get(&key) {
+                Some(_) => keys.insert(key),
+                None => keys.remove(&key),
+            };
+        }
+    }
+
+    fn zone_with(&self, key: &DnsKey) -> Option<&ServerZone> {
+        self.zones.get(self.apexes.get(&domain_of(key)?)?.as_ref()?)
+    }
+
+    /// The records that a key should have. An address gets no PTR record to a name that is somebody else's.
+    fn target(&self, key: &DnsKey, wanted: &Wanted) -> Records {
+        let records = wanted.get(key).cloned().unwrap_or_default();
+        let (DnsKey::Address(address), [RecordValue::Ptr(name)]) = (key, &*records) else {
+            return records;
+        };
+        let name = DnsKey::Name(name.as_str().into());
+        let is_denied = self.zone_with(&name).is_some_and(|zone| {
+            let made = zone.markers.get(&name).into_iter();
+            let mut made = made.flat_map(|marker| addresses(&marker.records));
+            (zone.conflicts.contains(&name) || zone.refused.contains(&name))
+                && !made.any(|made| made == *address)
+        });
+        if is_denied {
+            Records::default()
+        } else {
+            records
+        }
+    }
+
+    /// The update of a key, if its marker is all that there is to know. It is empty if the key has its records.
+    fn plan_by_marker(&self, apex: &Name, key: &DnsKey, wanted: &Wanted) -> Option<Plan> {
+        let zone = self
+            .zones
+            .get(apex)
+            .filter(|zone| !zone.needs_lookup(key))?;
+        let (marker, target) = (zone.markers.get(key), self.target(key, wanted));
+        let is_done = match marker {
+            Some(marker) => marker.records == target && marker.ttl == self.ttl,
+            None => target.is_empty(),
+        };
+        if is_done {
+            return Some(Plan {
+                marker: marker.cloned(),
+                ..Plan::default()
+            });
+        }
+        let planner = Planner::new(&self.owner, self.ttl, key)?;
+        Some(match marker {
+            Some(marker) => planner.change(marker, &marker.records, &target),
+            None => planner.claim(&target),
+        })
+    }
+
+    async fn publish(
+        &mut self,
+        apex: &Name,
+        batch: Vec<DnsKey>,
+        wanted: &Wanted,
+    ) -> Result<(), Error> {
+        let (mut keys, mut plans, mut one_by_one) = (Vec::new(), Vec::new(), Vec::new());
+        for key in batch {
+            match self.plan_by_marker(apex, &key, wanted) {
+                Some(plan) if plan.updates.is_empty() => {
+                    self.settle(apex, &key, (plan.marker, Outcome::Done), wanted);
+                }
+                Some(plan) => {
+                    keys.push(key);
+                    plans.push(plan);
+                }
+                None => one_by_one.push(key),
+            }
+        }
+        // If the reply is lost, nobody knows whether the server has applied the update.
+        if let Some(zone) = self.zones.get_mut(apex) {
+            zone.unsure.extend(keys.iter().chain(&one_by_one).cloned());
+        }
+        let verdict = self.send_together(apex, &plans).await?;
+        for (key, plan) in keys.into_iter().zip(plans) {
+            let settled = match verdict {
+                Verdict::Applied => (plan.marker, Outcome::Done),
+                Verdict::Refused(refusal) => (self.known_marker(&key), Outcome::Refused(refusal)),
+                Verdict::Outdated => {
+                    one_by_one.push(key);
+                    continue;
+                }
+            };
+            self.settle(apex, &key, settled, wanted);
+        }
+        for key in one_by_one {
+            let settled = self
+                .publish_one(apex, &key, &self.target(&key, wanted))
+                .await?;
+            self.settle(apex, &key, settled, wanted);
+        }
+        Ok(())
+    }
+
+    /// `Refused` holds for all plans. If only some may be the reason, the verdict is `Outdated`.
+    async fn send_together(&mut self, apex: &Name, plans: &[Plan]) -> Result<Verdict, Error> {
+        if plans.is_empty() {
+            return Ok(Verdict::Applied);
+        }
+        let verdict = self.connection.update(apex, plans).await?;
+        if plans.len() == 1 || !matches!(verdict, Verdict::Refused(_)) {
+            return Ok(verdict);
+        }
+        // An empty update shows whether the zone takes any.
+        Ok(match self.connection.update(apex, &[]).await? {
+            Verdict::Applied => Verdict::Outdated,
+            verdict => verdict,
+        })
+    }
+
+    /// Reads what a key has, and changes what is Muster's to change.
+    async fn publish_one(
+        &mut self,
+        apex: &Name,
+        key: &DnsKey,
+        target: &Records,
+    ) -> Result<Settled, Error> {
+        let known = self.known_marker(key);
+        let Some(planner) = Planner::new(&self.owner, self.ttl, key) else {
+            return Ok((None, Outcome::Done));
+        };
+        let connection = &mut self.connection;
+        let (marker, found) = match look_up(connection, &self.owner, &planner, key).await? {
+            Ok(both) => both,
+            Err(refusal) => return Ok((known, Outcome::Refused(refusal))),
+        };
+        if let Some(marker) = marker {
+            let plan = planner.change(&marker, &found, target);
+            let verdict = match plan.updates.is_empty() {
+                true => Verdict::Applied,
+                false => connection.update(apex, std::slice::from_ref(&plan)).await?,
+            };
+            match verdict {
+                Verdict::Outdated => return Ok((Some(marker), Outcome::Conflict)),
+                Verdict::Refused(refusal) => return Ok((Some(marker), Outcome::Refused(refusal))),
+                Verdict::Applied if plan.has_conflict => {
+                    return Ok((plan.marker, Outcome::Conflict));
+                }
+                Verdict::Applied if plan.marker.is_some() => {
+                    return Ok((plan.marker, Outcome::Done));
+                }
+                Verdict::Applied => {}
+            }
+        }
+        if target.is_empty() {
+            return Ok((None, Outcome::Done));
+        }
+        // What was found may come from a wildcard. Only the prerequisites tell whether the name is free.
+        let plan = planner.claim(target);
+        Ok(
+            match connection.update(apex, std::slice::from_ref(&plan)).await? {
+                Verdict::Applied => (plan.marker, Outcome::Done),
+                Verdict::Outdated if *found == **target => (None, Outcome::Duplicate),
+                Verdict::Outdated => (None, Outcome::Conflict),
+                Verdict::Refused(refusal) => (None, Outcome::Refused(refusal)),
+            },
+        )
+    }
+
+    fn known_marker(&self, key: &DnsKey) -> Option<Marker> {
+        self.zone_with(key)?.markers.get(key).cloned()
+    }
+
+    fn settle(&mut self, apex: &Name, key: &DnsKey, (marker, outcome): Settled, wanted: &Wanted) {
+        self.queue.remove(key);
+        if let Some(zone) = self.zones.get_mut(apex) {
+            zone.settle(key, marker, outcome);
+        }
+        // Their PTR records depend on whether the name is Muster's.
+        let records = wanted.get(key).into_iter();
+        self.queue.extend(
+            records
+                .flat_map(|records| addresses(records))
+                .map(DnsKey::Address),
+        );
+    }
+
+    /// Fills in what is known of the server.
+    pub fn report(&self, status: &mut ZoneStatus) {
+        let zones = || self.zones.iter();
+        status.published = zones().map(|(_, zone)| zone.markers.len()).sum();
+        status.waiting = self.queue.len();
+        status.conflicts = zones()
+            .filter_map(|(apex, zone)| Unpublished::new(apex, &zone.conflicts, None))
+            .collect();
+        status.refused = zones()
+            .filter_map(|(apex, zone)| Unpublished::new(apex, &zone.refused, zone.last_refusal))
+            .collect();
+        let homeless = self.homeless.iter();
+        status.without_zone = homeless
+            .filter_map(|(domain, keys)| Unpublished::new(domain, keys, None))
+            .collect();
+        status.without_transfer = zones()
+            .filter(|(_, zone)| zone.transfer_refusal.is_some() && !zone.markers.is_empty())
+            .map(|(apex, _)| names::text(apex))
+            .collect();
+    }
+}
+
+/// Muster's marker of a key, and the records of the key in order.
+async fn look_up(
+    connection: &mut Connection,
+    owner: &Owner,
+    planner: &Planner<'_>,
+    key: &DnsKey,
+) -> Result<Result<(Option<Marker>, Vec<RecordValue>), Refusal>, Error> {
+    let of_name = types_of(key).iter().map(|kind| (&planner.name, *kind));
+    let questions: Vec<_> = of_name
+        .chain([(&planner.marker_name, RecordType::TXT)])
+        .collect();
+    let mut all = Vec::new();
+    for (name, kind) in questions {
+        match connection.lookup(name, kind).await? {
+            Ok(records) => all.extend(records),
+            Err(refusal) => return Ok(Err(refusal)),
+        }
+    }
+    let mut found: Vec<_> = all.iter().filter_map(value_of).collect();
+    found.sort_unstable();
+    Ok(Ok((all.iter().find_map(|data| owner.read(data)), found)))
+}

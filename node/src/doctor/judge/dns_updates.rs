@@ -1,0 +1,139 @@
+//! What keeps the names of a zone out of the site's own DNS server.
+
+use super::cluster::MANY;
+use super::{Finding, Severity, found};
+use crate::dns_update::status::{Failure, Unpublished, ZoneStatus};
+
+const CHECK: &str = "dns-updates";
+
+/// A longer delay is reported, although the server answers.
+const DELAY_SECS_MAX: u64 = 60;
+
+/// The findings about one zone that publishes.
+pub fn findings(status: &ZoneStatus) -> Vec<Finding> {
+    let mut findings = Vec::new();
+    match &status.failure {
+        Some(failure) => findings.push(failed(status, failure)),
+        None if status.delay_secs > DELAY_SECS_MAX => findings.push(delayed(status)),
+        None => {}
+    }
+    findings.extend(status.conflicts.iter().take(MANY).map(conflict));
+    findings.extend(status.refused.iter().take(MANY).map(refused));
+    findings.extend(status.without_zone.iter().take(MANY).map(without_zone));
+    let untransferred = status.without_transfer.iter().take(MANY);
+    findings.extend(untransferred.map(|apex| without_transfer(apex)));
+    let about_zone = |finding: Finding| Finding {
+        finding: format!("zone `{}`: {}", status.zone, finding.finding),
+        ..finding.about("zone", &status.zone)
+    };
+    findings.into_iter().map(about_zone).collect()
+}
+
+fn failed(status: &ZoneStatus, failure: &Failure) -> Finding {
+    let Failure { server, why, .. } = failure;
+    let (what, next) = match failure.is_about_key {
+        true => (
+            "does not accept the key",
+            "compare `tsig_key`, `tsig_algorithm` and `tsig_secret` with the server's key, and the clocks of both hosts",
+        ),
+        false => (
+            "cannot be reached",
+            "start the server, let all nodes reach it by TCP, or correct `update_servers`",
+        ),
+    };
+    let meaning = match status.waiting {
+        0 => "no change waits yet, but none can be published".to_owned(),
+        _ => format!(
+            "its records are up to {} s out of date; Muster catches up by itself",
+            status.delay_secs
+        ),
+    };
+    found(
+        Severity::Error,
+        CHECK,
+        format!("DNS server {server} {what}: {why}"),
+        &meaning,
+        next,
+    )
+}
+
+fn delayed(status: &ZoneStatus) -> Finding {
+    found(
+        Severity::Warning,
+        CHECK,
+        format!(
+            "{} names and addresses wait to be published, the oldest for {} s",
+            status.waiting, status.delay_secs
+        ),
+        "the site's DNS server has old records for them",
+        "wait, if publishing has just begun; otherwise look at the load and the disk of the server",
+    )
+}
+
+fn conflict(names: &Unpublished) -> Finding {
+    found(
+        Severity::Warning,
+        CHECK,
+        format!(
+            "{} has records that Muster did not make for {}",
+            names.domain,
+            listed(names)
+        ),
+        "Muster leaves those alone, so the site's DNS server answers differently from the nodes",
+        "delete the records on the server if they are outdated, with their DHCID records; or rename the hosts",
+    )
+}
+
+fn refused(names: &Unpublished) -> Finding {
+    let code = names.code.as_deref().unwrap_or_default();
+    found(
+        Severity::Warning,
+        CHECK,
+        format!(
+            "the DNS server answers {code} to updates of {} for {}",
+            names.domain,
+            listed(names)
+        ),
+        "their records are missing or outdated",
+        "read the server's log; the key must be allowed to change A, AAAA, PTR and TXT records in that zone",
+    )
+}
+
+/// Many sites have no reverse zone for some of their networks, and miss nothing.
+fn without_zone(names: &Unpublished) -> Finding {
+    let (severity, next) = match names.is_reverse {
+        true => (
+            Severity::Note,
+            "create the reverse zone on the server, or set `publish: forward`",
+        ),
+        false => (
+            Severity::Error,
+            "create the zone on the server, or correct `update_servers`",
+        ),
+    };
+    found(
+        severity,
+        CHECK,
+        format!("the DNS server has no zone for {}", names.domain),
+        &format!("nothing is published for {}", listed(names)),
+        next,
+    )
+}
+
+fn without_transfer(apex: &str) -> Finding {
+    found(
+        Severity::Warning,
+        CHECK,
+        format!("the DNS server does not transfer {apex} to Muster"),
+        "updates work, but a new leader cannot find the records of names that ended before it took over, so those stay",
+        "allow the key to transfer the zone; in BIND: `allow-transfer { key NAME; };`",
+    )
+}
+
+fn listed(names: &Unpublished) -> String {
+    let shown = names.examples.join(", ");
+    match names.count.saturating_sub(names.examples.len()) {
+        0 => shown,
+        more => format!("{shown} and {more} more"),
+    }
+}
