@@ -8,6 +8,7 @@ mod conditions;
 mod declarations;
 mod definitions;
 mod derivation;
+mod dns;
 mod formulas;
 mod hosts;
 mod layers;
@@ -51,6 +52,7 @@ pub fn read(import: &mut Import<'_>, paths: &[PathBuf]) -> Result<(), Error> {
     drop_leases(&mut statements, &mut import.report);
     drop_replaced_hosts(&mut statements, &mut import.report);
     syntax::enter(&mut statements, &mut import.report);
+    dns::take(&mut statements, import);
 
     import.dhcp.global.set_secs(formulas::DEFAULT_LEASE_SECS);
     // dhcpd never fills this field from option 67.

@@ -10,6 +10,7 @@
 
 mod classes;
 mod conditions;
+mod dns;
 mod fields;
 mod hosts;
 mod networks;
@@ -34,9 +35,17 @@ const DEFAULT_LEASE_SECS: u32 = 7200;
 const SENT_UNASKED: [u8; 3] = [ROUTERS, DNS_SERVERS, DOMAIN_NAME];
 
 pub fn read(import: &mut Import<'_>) -> Result<(), Error> {
-    let paths = source::main_files(&import.options.paths)?;
+    let (daemons, paths): (Vec<_>, Vec<_>) = source::main_files(&import.options.paths)?
+        .into_iter()
+        .partition(|path| source::is_of_ddns(path));
+    if let (Some(daemon), []) = (daemons.first(), paths.as_slice()) {
+        return Err(Error::Usage(format!(
+            "{} configures only kea-dhcp-ddns; also name the configuration of kea-dhcp4",
+            daemon.display()
+        )));
+    }
     for (position, path) in paths.iter().enumerate() {
-        let server = source::server(path, import)?;
+        let server = source::daemon(path, "Dhcp4", import)?;
         if position > 0 {
             let text = "This is a further server. Its classes and global settings are mixed with those of the \
                 first. Import each server by itself, with --per-subnet.";
@@ -49,12 +58,15 @@ pub fn read(import: &mut Import<'_>) -> Result<(), Error> {
                 text,
             );
         }
-        translate(server, import);
+        translate(server, !daemons.is_empty(), import);
+    }
+    if let Some(path) = daemons.first() {
+        dns::read_daemon(path, import);
     }
     Ok(())
 }
 
-fn translate(mut server: Record, import: &mut Import<'_>) {
+fn translate(mut server: Record, has_ddns: bool, import: &mut Import<'_>) {
     let defined = options::definitions(&mut server, &mut import.report);
     let mut values = Values::from([
         (Key::LeaseSecs, DEFAULT_LEASE_SECS.to_be_bytes().to_vec()),
@@ -74,6 +86,8 @@ fn translate(mut server: Record, import: &mut Import<'_>) {
     let mut networks = reader.networks(&mut server, &settings);
     let global = reader.reservations(&mut server, &settings);
     let everywhere = hosts::distribute(global, &mut networks, &mut import.report);
+
+    dns::read_senders(&mut server, &networks, has_ddns, import);
 
     let in_networks = networks.iter().flat_map(|network| &network.hosts);
     let mut classes = Classes::with_members(in_networks.chain(&everywhere));

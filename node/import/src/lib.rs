@@ -8,6 +8,7 @@
 
 mod cobbler;
 mod dhcp;
+mod dns_updates;
 mod dnsmasq;
 mod drp;
 mod files;
@@ -166,6 +167,7 @@ struct Import<'a> {
     files: Files,
     lookup: Lookup,
     dhcp: Dhcp,
+    dns_updates: dns_updates::DnsUpdates,
     site: Site,
     report: Report,
 }
@@ -183,6 +185,7 @@ pub fn import(options: &Options) -> Result<Imported, Error> {
         lookup: Lookup::new(files.rooted("/etc/hosts"), options.offline),
         files,
         dhcp: Dhcp::default(),
+        dns_updates: dns_updates::DnsUpdates::default(),
         site: Site::new(options.source.name()),
         report: Report::default(),
     };
@@ -204,8 +207,12 @@ pub fn import(options: &Options) -> Result<Imported, Error> {
 impl Import<'_> {
     fn finish(mut self) -> Imported {
         let per_subnet = self.options.per_subnet || self.dhcp.subnets.len() == 1;
+        self.dns_updates.take_domains_from(&self.dhcp);
         self.dhcp
             .write(per_subnet, &mut self.site, &mut self.report);
+        let own_address = self.options.server.first().map(|own| own.addr().into());
+        self.dns_updates
+            .write(own_address, &mut self.site, &mut self.report);
         let read: Vec<String> = self.files.names().iter().map(ToString::to_string).collect();
         let secure = self.site.secure_params().clone();
         let modes = std::mem::take(&mut self.site.modes);

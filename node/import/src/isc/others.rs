@@ -50,7 +50,7 @@ fn loss(words: &[&str]) -> (Option<Field>, &'static str) {
     match *words {
         [first, ..] if first.starts_with("ddns-") || ABOUT_DNS.contains(&first) => (
             None,
-            "Muster sends no updates to DNS servers. Give it a zone, and delegate that to its nodes.",
+            "This is not carried over. A zone with `update_servers` publishes all hosts of its subnets, under the names that they have in Muster.",
         ),
         ["allow", "bootp"] => (
             Some(Field::Answer),

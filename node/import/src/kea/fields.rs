@@ -17,7 +17,7 @@ const NO_EFFECT: &str = "interfaces-config control-socket control-sockets expire
     calculate-tee-times server-tag reservations-out-of-pool reservations-lookup-first store-extended-info \
     decline-probation-period cache-threshold cache-max-age statistic-default-sample-count \
     statistic-default-sample-age parked-packet-limit ip-reservations-unique early-global-reservations-lookup \
-    dhcp4o6-port allocator pool-id ddns-send-updates ddns-override-no-update ddns-override-client-update \
+    dhcp4o6-port allocator pool-id ddns-override-no-update ddns-override-client-update \
     ddns-generated-prefix ddns-update-on-renew ddns-use-conflict-resolution ddns-conflict-resolution-mode \
     hostname-char-set hostname-char-replacement";
 

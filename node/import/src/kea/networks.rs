@@ -62,6 +62,7 @@ pub struct Settings {
     uses_own_hosts: bool,
     /// What is added to the names of reservations.
     pub suffix: Option<String>,
+    pub sends_updates: bool,
     has_next_server: bool,
     relays: Option<Relays>,
 }
@@ -78,6 +79,7 @@ impl Settings {
             uses_global_hosts: false,
             uses_own_hosts: true,
             suffix: None,
+            sends_updates: true,
             has_next_server: values.contains_key(&Key::NextServer),
             relays: None,
         };
@@ -100,6 +102,9 @@ impl Settings {
         }
         if let Some(is_on) = owner.flag("reservations-in-subnet") {
             self.uses_own_hosts = is_on;
+        }
+        if let Some(is_on) = owner.flag("ddns-send-updates") {
+            self.sends_updates = is_on;
         }
         if let Some(suffix) = owner.text("ddns-qualifying-suffix") {
             self.suffix = Some(suffix);

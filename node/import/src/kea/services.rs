@@ -1,4 +1,4 @@
-//! What Kea does beside its own rules: hooks, databases and updates of DNS.
+//! What Kea does beside its own rules: hooks and databases.
 
 use crate::record::Record;
 use crate::report::{Field, Kind, Report};
@@ -37,15 +37,6 @@ pub fn report(server: &mut Record, report: &mut Report) {
             }
             database.discard(report);
         }
-    }
-    for mut updates in server.children("dhcp-ddns", report) {
-        if updates.flag("enable-updates") == Some(true) {
-            let text = "Muster sends no updates to DNS servers. Give it a zone, and delegate that to its nodes.";
-            report.left_out(&updates.place, "dhcp-ddns", text);
-        } else {
-            report.no_effect(&updates.place, "dhcp-ddns");
-        }
-        updates.discard(report);
     }
 }
 

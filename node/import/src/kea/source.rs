@@ -30,15 +30,20 @@ pub fn main_files(paths: &[PathBuf]) -> Result<Vec<PathBuf>, Error> {
     for path in paths {
         let mut below = files::below(path)?;
         if path.is_dir() {
-            below.retain(has_server);
+            below.retain(|path| has_server(path) || is_of_ddns(path));
         }
         found.extend(below);
     }
     Ok(found)
 }
 
-/// The object `Dhcp4` of a file. It is entered into the ledger.
-pub fn server(path: &Path, import: &mut Import<'_>) -> Result<Record, Error> {
+/// Whether a file configures only kea-dhcp-ddns.
+pub fn is_of_ddns(path: &Path) -> bool {
+    file::text(path).is_ok_and(|text| text.contains("\"DhcpDdns\"") && !text.contains("\"Dhcp4\""))
+}
+
+/// The object of a daemon in a file, such as `Dhcp4`. It is entered into the ledger.
+pub fn daemon(path: &Path, name: &str, import: &mut Import<'_>) -> Result<Record, Error> {
     let mut joined = Joined::default();
     let start = joined.add_file(path, None, import)?;
     let documents = joined.documents(&start)?;
@@ -48,7 +53,7 @@ pub fn server(path: &Path, import: &mut Import<'_>) -> Result<Record, Error> {
         .insert(start.file.clone(), joined.lines);
     let found = documents
         .into_iter()
-        .find_map(|document| server_in(document, &start, &mut import.report));
+        .find_map(|document| daemon_in(document, name, &start, &mut import.report));
     found.ok_or_else(|| {
         start.refusal(
             "there is no `Dhcp4` here; name the configuration of kea-dhcp4, which has the includes",
@@ -56,16 +61,16 @@ pub fn server(path: &Path, import: &mut Import<'_>) -> Result<Record, Error> {
     })
 }
 
-/// The server in a configuration, or in an answer to `config-get`.
-fn server_in(document: Node, file: &Place, report: &mut Report) -> Option<Record> {
+/// The daemon in a configuration, or in an answer to `config-get`.
+fn daemon_in(document: Node, name: &str, file: &Place, report: &mut Report) -> Option<Record> {
     let mut outer = Record::of(record::items_of(document).into_iter().next()?, file)?;
     if let Some(arguments) = outer.records("arguments").pop() {
         outer = arguments;
     }
-    let mut server = outer.records("Dhcp4").pop()?;
+    let mut server = outer.records(name).pop()?;
     outer.skip("Logging hash", report);
-    outer.finish("beside Dhcp4", report);
-    server.enter("Dhcp4", report);
+    outer.finish(&format!("beside {name}"), report);
+    server.enter(name, report);
     Some(server)
 }
 

@@ -38,6 +38,10 @@ impl Documents {
             if kind == ObjectKind::PowerDriver {
                 secrets.extend(take_driver_secrets(&mut fields));
             }
+            if let Some(secret) = fields.get_mut("tsig_secret") {
+                let secret = std::mem::replace(secret, HIDDEN.into());
+                secrets.insert("tsig_secret".to_owned(), secret);
+            }
             if !secrets.is_empty() {
                 secrets.insert("kind".to_owned(), kind.singular().into());
                 secrets.insert("name".to_owned(), object.key().into());
