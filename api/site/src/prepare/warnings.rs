@@ -14,7 +14,7 @@ use muster_types::fields;
 use super::param_typos::ParamTypos;
 use super::size::too_large;
 use super::{bootenv, changed_rules, dhcp, install_params, ratcheting, records, steps};
-use crate::{view, visible};
+use crate::visible;
 
 /// How many warnings one answer includes.
 const TOLD_MAX: usize = 100;
@@ -132,7 +132,7 @@ fn of_each<'a>(
         texts.extend(differs_in_case(rights, state, object));
         texts.extend(typos.of_object(object));
         let conflicts = state.address_conflicts(object).into_iter();
-        texts.extend(conflicts.map(|conflict| view::address_conflict(rights, &conflict)));
+        texts.extend(conflicts.map(|conflict| visible::address_conflict(rights, &conflict)));
         if let Object::Machine(machine) = object
             && visible::field(rights, &Target::machine(machine), fields::IN_USE)
         {
@@ -326,7 +326,7 @@ fn has_unknown_bond_member(state: &State, object: &Object) -> Vec<String> {
         return Vec::new();
     };
     let machine = state.machine(&written.name);
-    let warning = machine.and_then(|machine| view::unknown_bond_member(state, machine));
+    let warning = machine.and_then(|machine| visible::unknown_bond_member(state, machine));
     warning.into_iter().collect()
 }
 

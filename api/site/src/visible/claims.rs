@@ -156,7 +156,7 @@ fn address_warnings(rights: &Rights, state: &State, machines: &[&Machine]) -> Ve
     let warnings = readable.flat_map(|machine| {
         let conflicts = state.address_conflicts_of(machine).into_iter();
         conflicts.map(|conflict| {
-            let text = view::address_conflict(rights, &conflict);
+            let text = super::address_conflict(rights, &conflict);
             format!("machine `{}`: {text}", machine.name)
         })
     });

@@ -3,7 +3,7 @@
 use axum::Json;
 use axum::extract::State;
 use muster_render::template;
-use muster_site::{view, visible};
+use muster_site::visible;
 use muster_storage::access::Target;
 use muster_types::interfaces::{self as api, MachineInterfaces};
 use muster_types::{Code, Problem, fields};
@@ -36,6 +36,6 @@ async fn interfaces(
                 "you may not read this machine's address, MACs, hardware or param `network`; ask for `read` on it and on its profiles",
             ));
         }
-        Ok(Json(view::interfaces(rights, state, machine)))
+        Ok(Json(visible::interfaces(rights, state, machine)))
     })
 }

@@ -7,7 +7,7 @@ use muster_storage::model::netplan::InterfaceKind;
 use muster_storage::state::{AddressConflict, AddressRival, AddressSource, MachineInterface};
 use muster_types::interfaces::{InterfaceAddress, MachineInterfaces, NetworkInterface};
 
-use crate::visible;
+use super::site;
 
 /// The interfaces of a machine, for a user who may read all that they follow from.
 pub fn interfaces(rights: &Rights, state: &State, machine: &Machine) -> MachineInterfaces {
@@ -71,11 +71,11 @@ pub fn address_conflict(rights: &Rights, conflict: &AddressConflict<'_>) -> Stri
         AddressRival::Machine(other) if rights.sees(&Target::machine(other)) => {
             format!("is also that of machine `{}`; change one of them", other.name)
         }
-        AddressRival::Site(fixed) if visible::site(rights) => format!("is {fixed}; choose another one"),
-        AddressRival::Reservation if visible::site(rights) => {
+        AddressRival::Site(fixed) if site(rights) => format!("is {fixed}; choose another one"),
+        AddressRival::Reservation if site(rights) => {
             format!("is reserved for another client; choose another one, or run `muster reservations delete {address}`")
         }
-        AddressRival::Client(mac) if visible::site(rights) => {
+        AddressRival::Client(mac) if site(rights) => {
             let client = mac.map_or("another client".to_owned(), |mac| mac.to_string());
             format!("is leased to {client}, which keeps it; choose another one, or end that lease")
         }
