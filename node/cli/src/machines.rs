@@ -18,12 +18,12 @@ mod firmware_update;
 mod health;
 mod import;
 mod install;
+mod interfaces;
 mod lifecycle;
 mod pools;
 mod power;
 mod rebuild;
 mod release;
-mod interfaces;
 mod storage;
 mod timeline;
 

@@ -39,12 +39,12 @@ pub use kinds::{
     Content, DelegateTo, DiscoveryRule, DriverProtocol, Environment, Expected, HIDDEN,
     HardwareMatch, HelpGroup, Identity, InitrdSource, JournalSettings, Kind, LOCAL, Listed,
     Machine, MachinePool, Match, Medium, NamedInitrd, Object, ObjectKind, On, Param, Params,
-    ParamsMut, PowerDriver, Profile, Provider, Purpose, RecordType, RecordValue, Reference,
-    RelayInterface, RenderedFile, Reservation, Role, SecretField, Settings, SiteDhcp, Subnet, Subnet6, Subnet6Mode,
-    SubnetMode, Syslog, Task, Template, UnknownKind, User, Webhook, WebhookFormat, Workflow,
-    WorkflowStep, Zone, ZoneRecord, bios_passwords, schema_of,
+    ParamsMut, PowerDriver, Profile, Provider, PublishMode, Purpose, RecordType, RecordValue,
+    Reference, RelayInterface, RenderedFile, Reservation, Role, SecretField, Settings, SiteDhcp,
+    Subnet, Subnet6, Subnet6Mode, SubnetMode, Syslog, Task, Template, TsigAlgorithm, UnknownKind,
+    User, Webhook, WebhookFormat, Workflow, WorkflowStep, Zone, ZoneRecord, bios_passwords,
+    schema_of,
 };
-pub use kinds::{PublishMode, TsigAlgorithm};
 pub use records::{
     AgentHost, AgentProcess, Agents, Alert, AlertKind, Applied, AppliedBootenv, AppliedField,
     AppliedFields, Attempt, BIOS_PARAM, Batch, BiosSettings, Block, BmcCause, BmcChange,
