@@ -4,6 +4,7 @@
 //! incomplete is refused, and an object of the last import does not give way to a mistake that somebody has made in
 //! NetBox since.
 
+mod address_set;
 mod devices;
 mod inventory;
 mod last_import;
@@ -22,6 +23,7 @@ use crate::site::Site;
 use crate::{Error, Imported, Source};
 pub use inventory::{Address, Device, Interface, Inventory, Listed, Prefix, Range, Vlan};
 use last_import::LastImport;
+pub(crate) use last_import::mark_of;
 use networks::Networks;
 use subnets::Subnets;
 
@@ -49,7 +51,7 @@ pub fn import(inventory: &Inventory, dir: &Path, how: Translation) -> Result<Imp
     // Some choices follow the last import. They are settled now, so that the next import of the same lists changes nothing.
     let mut imported = translate(inventory, &last, how);
     for _ in 1..ROUNDS_MAX {
-        let next = LastImport::of(imported.objects.iter().cloned());
+        let next = LastImport::of(&imported);
         if next == last {
             break;
         }

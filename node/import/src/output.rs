@@ -51,6 +51,9 @@ impl Imported {
         let written = self.written(&directory, &documents);
 
         let mut texts = BTreeMap::<ObjectKind, String>::new();
+        if let Some(mark) = crate::netbox::mark_of(self) {
+            texts.insert(ObjectKind::Subnet, mark.to_owned());
+        }
         for object in documents.objects {
             let text = texts.entry(object.kind).or_default();
             text.push_str("---\n");

@@ -79,6 +79,7 @@ fn bare_devices(url: &Url) -> Vec<Value> {
 }
 
 /// The device `m1` has the address of the node, and `m2` is the router. The prefix has its site only through its VLAN.
+/// Its IP range has another role than `dhcp`.
 fn site_with_node_and_router(url: &Url) -> Vec<Value> {
     let asks = |name: &str, value: &str| {
         url.query_pairs()
@@ -105,6 +106,9 @@ fn site_with_node_and_router(url: &Url) -> Vec<Value> {
         "/api/ipam/ip-addresses/" if asks("parent", "127.0.0.0/24") => {
             (1..=9).map(address).collect()
         }
+        "/api/ipam/ip-ranges/" if !asks("role", "dhcp") => vec![json!({
+            "id": 1, "start_address": "127.0.0.9/24", "end_address": "127.0.0.20/24", "status": {"value": "active"},
+        })],
         _ => bare_devices(url),
     }
 }
@@ -197,7 +201,7 @@ fn a_site_whose_node_and_router_are_devices_stays_in_step() {
     );
     user.done(apply);
 
-    let import = format!("{import} --vlan-prefixes --dhcp-addresses");
+    let import = format!("{import} --vlan-prefixes --dhcp-addresses --range-role dhcp");
     user.check(&import, 0, "machines: 5, reservations: 4, subnets: 1");
     user.check(
         apply,
@@ -207,8 +211,11 @@ fn a_site_whose_node_and_router_are_devices_stays_in_step() {
     user.check(
         "--data-dir a subnets get 127.0.0.0-24",
         0,
-        "127.0.0.6-127.0.0.9",
+        "127.0.0.6-127.0.0.8",
     );
+    let doctor = user.command("--data-dir a doctor").output().unwrap();
+    let findings = String::from_utf8_lossy(&doctor.stdout);
+    assert!(findings.contains("NetBox"), "{findings}");
     user.done(&import);
     user.done("--data-dir a diff -f out --set netbox --prune");
     user.done(apply);

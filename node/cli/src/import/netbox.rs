@@ -125,6 +125,10 @@ impl NetBoxOptions {
             interfaces: server.list_any(&[], &[&by_device]).await?,
             addresses: server.list_any(&[], &[&by_device, &by_prefix]).await?,
             ranges: server.list_any(&of_ranges, &[&by_prefix]).await?,
+            unfiltered_ranges: match of_ranges.is_empty() {
+                true => Vec::new(),
+                false => server.list_any(&[], &[&by_prefix]).await?,
+            },
             ..inventory
         })
     }

@@ -14,6 +14,8 @@ use crate::report::Report;
 use crate::site::Site;
 
 const SHARED_MAC: &str = "Another device has this MAC too. It is left out; correct it in NetBox.";
+const NO_MACHINE: &str = "The device is no machine, because none of its interfaces has a MAC that is not for management only.";
+const STAYS_NO_MACHINE: &str = "The device is no machine, as in the last import, although its port with the primary address may belong to a server. To make it a machine, clear `Management only` on that port in NetBox. If Muster has a machine with that MAC, first give it the name of the device with `muster machines rename`.";
 
 /// A device with its interfaces.
 pub struct Host<'a> {
@@ -23,6 +25,8 @@ pub struct Host<'a> {
     pub nics: Vec<Nic<'a>>,
     /// The MACs of its machine. Without any it is no machine.
     pub macs: Vec<Mac>,
+    /// Whether its port with the primary address stays for management only, because the last import had no machine of it.
+    is_correction_withheld: bool,
 }
 
 /// Adds a machine for each device that has a MAC. Returns all devices.
@@ -32,13 +36,16 @@ pub fn write<'a>(
     site: &mut Site,
     report: &mut Report,
 ) -> Vec<Host<'a>> {
-    let mut hosts = hosts_of(inventory, report);
+    let mut hosts = hosts_of(inventory, last, report);
     drop_shared_macs(&mut hosts, last, report);
     choose_macs(&mut hosts, last, report);
     choose_names(&mut hosts, last, report);
     for host in &hosts {
         if host.macs.is_empty() {
-            let text = "The device is no machine, because none of its interfaces has a MAC that is not for management only.";
+            let text = match host.is_correction_withheld {
+                true => STAYS_NO_MACHINE,
+                false => NO_MACHINE,
+            };
             report.left_out(&place_of(host.device), &host.device.title(), text);
         } else {
             let draft = host.machine(report);
@@ -48,7 +55,7 @@ pub fn write<'a>(
     hosts
 }
 
-fn hosts_of<'a>(inventory: &'a Inventory, report: &mut Report) -> Vec<Host<'a>> {
+fn hosts_of<'a>(inventory: &'a Inventory, last: &LastImport, report: &mut Report) -> Vec<Host<'a>> {
     let mut addresses = BTreeMap::<usize, Vec<&Address>>::new();
     for address in &inventory.addresses {
         if let Some(interface) = address.interface() {
@@ -71,12 +78,13 @@ fn hosts_of<'a>(inventory: &'a Inventory, report: &mut Report) -> Vec<Host<'a>> 
         }
         // A NIC gets one address in each subnet, so this interface chooses first.
         nics.sort_by_key(|nic| !nic.has(device.primary_ip4));
-        nics::mark_management(device, &mut nics);
+        let is_correction_withheld = nics::mark_management(device, &mut nics, last);
         hosts.push(Host {
             device,
             name: name_of(&device.title()),
             nics,
             macs: Vec::new(),
+            is_correction_withheld,
         });
     }
     hosts

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 
 use ipnet::IpNet;
+use muster_model::Pool;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 
@@ -37,7 +38,7 @@ macro_rules! listed {
 }
 
 /// Another object that one refers to.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Deserialize)]
 pub(super) struct Link {
     pub id: usize,
 }
@@ -219,6 +220,17 @@ listed!(
     "id,start_address,end_address,vrf,status"
 );
 
+impl Range {
+    /// Its addresses, if it is a valid range of IPv4.
+    pub(super) fn ipv4(&self) -> Option<Pool> {
+        let (IpNet::V4(first), IpNet::V4(last)) = (self.start_address, self.end_address) else {
+            return None;
+        };
+        let (first, last) = (first.addr(), last.addr());
+        (first <= last).then_some(Pool { first, last })
+    }
+}
+
 /// A VLAN.
 #[derive(Debug, Deserialize)]
 pub struct Vlan {
@@ -242,6 +254,8 @@ pub struct Inventory {
     pub prefixes_without_site: Vec<Prefix>,
     /// The ranges in the chosen prefixes, as far as they are chosen too.
     pub ranges: Vec<Range>,
+    /// All ranges in the chosen prefixes, if a role or a tag chooses only some. No pool is made of the addresses in them.
+    pub unfiltered_ranges: Vec<Range>,
     /// The addresses of the devices, and all others in the prefixes.
     pub addresses: Vec<Address>,
 }

@@ -112,22 +112,28 @@ fn is_host_route(network: Ipv4Net) -> bool {
 
 fn candidates<'a>(inventory: &'a Inventory, report: &mut Report) -> Vec<Candidate<'a>> {
     for prefix in &inventory.prefixes_without_site {
-        leave_out(prefix, NO_SITE, report);
+        // A site is no help to a prefix that could not be a subnet anyway.
+        let text = network_of(prefix).err().unwrap_or(NO_SITE);
+        leave_out(prefix, text, report);
     }
     let mut candidates = Vec::new();
     for prefix in &inventory.prefixes {
-        match (prefix.network(), prefix.prefix) {
-            (Some(network), _) => candidates.push((network, prefix)),
-            (None, IpNet::V4(_)) => {
-                leave_out(prefix, "Only active prefixes become subnets.", report);
-            }
-            (None, IpNet::V6(_)) => {
-                let text = "IPv6 prefixes are not imported. Write a `subnet6` for each one in which machines boot.";
-                leave_out(prefix, text, report);
-            }
+        match network_of(prefix) {
+            Ok(network) => candidates.push((network, prefix)),
+            Err(text) => leave_out(prefix, text, report),
         }
     }
     candidates
+}
+
+/// The network of a prefix, or why it can be no subnet.
+fn network_of(prefix: &Prefix) -> Result<Ipv4Net, &'static str> {
+    prefix.network().ok_or(match prefix.prefix {
+        IpNet::V4(_) => "Only active prefixes become subnets.",
+        IpNet::V6(_) => {
+            "IPv6 prefixes are not imported. Write a `subnet6` for each one in which machines boot."
+        }
+    })
 }
 
 /// Of the same prefix in several VRFs, that in a VRF with reservations counts, and then the oldest. The files do not say
@@ -150,16 +156,20 @@ fn drop_twins(
 }
 
 /// The networks whose mask more addresses have than the masks of all prefixes inside them. So a few stray masks do not
-/// let a /16 displace its /24s.
+/// let a /16 displace its /24s. Addresses of another VRF belong to another network, and do not count.
 fn confirmed_by_masks(candidates: &[Candidate<'_>], addresses: &[Address]) -> BTreeSet<Ipv4Net> {
-    let networks = candidates.iter().map(|(network, _)| *network);
-    let links = networks.filter(|network| !is_host_route(*network));
-    let mut counts: BTreeMap<Ipv4Net, usize> = links.map(|network| (network, 0)).collect();
+    let links = candidates
+        .iter()
+        .filter(|(network, _)| !is_host_route(*network));
+    let vrfs: BTreeMap<Ipv4Net, Option<Link>> = links
+        .map(|(network, prefix)| (*network, prefix.vrf))
+        .collect();
+    let mut counts = BTreeMap::<Ipv4Net, usize>::new();
     for address in addresses {
         if let IpNet::V4(own) = address.address
-            && let Some(count) = counts.get_mut(&own.trunc())
+            && vrfs.get(&own.trunc()) == Some(&address.vrf)
         {
-            *count += 1;
+            *counts.entry(own.trunc()).or_default() += 1;
         }
     }
     // Networks sort by their first address and then by their length, so the inner ones follow the outer one.

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use muster_model::Mac;
 
 use super::inventory::Link;
+use super::last_import::LastImport;
 use super::{Address, Device, Interface, place_of};
 use crate::report::Report;
 use crate::site;
@@ -65,18 +66,26 @@ impl<'a> Nic<'a> {
 
 /// Corrects `mgmt_only` by the addresses of the device. Sites also set it on the port by which they log in to the OS.
 /// So if the BMC has its address on another port, the one with the primary address belongs to the machine.
-pub fn mark_management(device: &Device, nics: &mut [Nic<'_>]) {
+///
+/// A device that the last import had without a machine does not become one by this: it may be a switch, or the site may
+/// have its own machine with that MAC, and the apply would be refused. Returns whether the correction is withheld.
+pub fn mark_management(device: &Device, nics: &mut [Nic<'_>], last: &LastImport) -> bool {
     let primary = primary_stack(device, nics);
     let has_own_bmc_port =
         device.oob_ip.is_some() && !primary.iter().any(|nic| nic.has(device.oob_ip));
+    let macs: Vec<Mac> = nics.iter().flat_map(|nic| &nic.macs).copied().collect();
+    let is_withheld = has_own_bmc_port
+        && !macs_of(&primary).is_empty()
+        && last.had_without_machine(device, &macs);
     let primary: BTreeSet<usize> = primary.iter().map(|nic| nic.interface.id).collect();
     for nic in nics {
-        if has_own_bmc_port && primary.contains(&nic.interface.id) {
+        if has_own_bmc_port && !is_withheld && primary.contains(&nic.interface.id) {
             nic.is_management = false;
         } else if nic.has(device.oob_ip) && !nic.has(device.primary_ip4) {
             nic.is_management = true;
         }
     }
+    is_withheld
 }
 
 /// The MACs of the machine. Those below the primary address come first, because templates take the first MAC.

@@ -3,20 +3,28 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 
-use ipnet::{IpNet, Ipv4Net};
+use ipnet::Ipv4Net;
 use muster_model::{Object, Pool, Subnet};
 
+use super::address_set::AddressSet;
 use super::devices::Host;
+use super::inventory::Link;
 use super::networks::{Networks, is_host_address};
-use super::{Address, Inventory, Range, Translation, place_of};
-use crate::report::{Kind, Report};
+use super::{Address, Inventory, Listed as _, Range, Translation, place_of};
+use crate::report::{Kind, Place, Report};
 use crate::site::{Site, plain_name};
+
+/// What the report says if there are pools, and all are made of addresses.
+pub const NO_POOL_OF_RANGES: &str =
+    "All pools are made of addresses with the status DHCP, so the next import needs no IP range.";
 
 /// The subnets of an import.
 pub struct Subnets<'a> {
     networks: &'a Networks<'a>,
     how: Translation,
     contents: BTreeMap<Ipv4Net, Contents>,
+    /// The addresses in the IP ranges of each VRF, whether these are imported or not.
+    in_ranges: BTreeMap<Option<Link>, AddressSet>,
 }
 
 /// What NetBox has inside one prefix.
@@ -26,11 +34,16 @@ struct Contents {
     /// The addresses that are in use and have no reservation.
     in_use: BTreeSet<Ipv4Addr>,
     pools: Vec<Pool>,
+    /// The addresses of `pools`.
+    pooled: AddressSet,
 }
 
 impl Contents {
-    fn has_in_pool(&self, address: Ipv4Addr) -> bool {
-        self.pools.iter().any(|pool| pool.contains(address))
+    fn add_pools(&mut self, pools: impl IntoIterator<Item = Pool>) {
+        for pool in pools {
+            self.pools.push(pool);
+            self.pooled.insert(pool);
+        }
     }
 }
 
@@ -48,6 +61,7 @@ impl<'a> Subnets<'a> {
             networks,
             how,
             contents: BTreeMap::new(),
+            in_ranges: addresses_in_ranges(inventory),
         };
         let nics = hosts.iter().flat_map(|host| &host.nics);
         let of_devices = nics.flat_map(|nic| &nic.addresses);
@@ -59,7 +73,12 @@ impl<'a> Subnets<'a> {
             subnets.add_range(range, report);
         }
         if how.dhcp_addresses {
+            let has_pools_of_ranges = subnets.has_pools();
             subnets.add_pool_addresses(&inventory.addresses);
+            if !has_pools_of_ranges && subnets.has_pools() {
+                let whole = Place::new(Range::PATH, 1);
+                report.note(Kind::NoEffect, &[], &whole, "all pools", NO_POOL_OF_RANGES);
+            }
         }
         for address in &inventory.addresses {
             if !of_devices.contains(&address.id)
@@ -92,6 +111,12 @@ impl<'a> Subnets<'a> {
             };
             site.add(Object::Subnet(Box::new(subnet)), &place_of(prefix), report);
         }
+    }
+
+    fn has_pools(&self) -> bool {
+        self.contents
+            .values()
+            .any(|contents| !contents.pools.is_empty())
     }
 
     fn add_address(
@@ -135,8 +160,7 @@ impl<'a> Subnets<'a> {
         };
         let contents = self.contents.entry(network).or_default();
         // Scripts can bypass NetBox's own check. Pools that overlap would cost the whole subnet.
-        let overlaps = |pool: &Pool| pool.contains(whole.first) || whole.contains(pool.first);
-        if contents.pools.iter().any(overlaps) {
+        if contents.pooled.overlaps(whole) {
             let text = "The range is no pool, because it overlaps an older one.";
             return report.left_out(&place, &subject, text);
         }
@@ -149,20 +173,13 @@ impl<'a> Subnets<'a> {
             let text = "The pool leaves out the addresses of this range that NetBox lists as in use, and the network and broadcast addresses.";
             report.differs(&place, &subject, text);
         }
-        contents.pools.extend(pools);
+        contents.add_pools(pools);
     }
 
     fn pool_of(&self, range: &Range) -> Option<(Ipv4Net, Pool)> {
-        let (IpNet::V4(first), IpNet::V4(last)) = (range.start_address, range.end_address) else {
-            return None;
-        };
-        let pool = Pool {
-            first: first.addr(),
-            last: last.addr(),
-        };
+        let pool = range.ipv4()?;
         let (network, prefix) = self.networks.containing(pool.first)?;
-        let fits =
-            prefix.vrf == range.vrf && network.contains(&pool.last) && pool.first <= pool.last;
+        let fits = prefix.vrf == range.vrf && network.contains(&pool.last);
         fits.then_some((network, pool))
     }
 
@@ -182,15 +199,11 @@ impl<'a> Subnets<'a> {
                 let (first, last) = (*run.first()?, *run.last()?);
                 Some(Pool { first, last })
             });
-            self.contents
-                .entry(network)
-                .or_default()
-                .pools
-                .extend(pools);
+            self.contents.entry(network).or_default().add_pools(pools);
         }
     }
 
-    /// An address with its subnet, if it is kept for DHCP and free, and no pool has it yet.
+    /// An address with its subnet, if it is kept for DHCP and free, and in no IP range. A range decides for its addresses.
     fn pool_candidate(&self, address: &Address) -> Option<(Ipv4Net, Ipv4Addr)> {
         let (network, ip) = (self.networks.home_of(address)?, address.ipv4()?);
         let contents = self.contents.get(&network)?;
@@ -198,8 +211,14 @@ impl<'a> Subnets<'a> {
             && is_host_address(network, ip)
             && !self.networks.is_router(ip)
             && !contents.in_use.contains(&ip)
-            && !contents.has_in_pool(ip);
+            && !self.is_in_range(address.vrf, ip);
         is_candidate.then_some((network, ip))
+    }
+
+    fn is_in_range(&self, vrf: Option<Link>, ip: Ipv4Addr) -> bool {
+        self.in_ranges
+            .get(&vrf)
+            .is_some_and(|addresses| addresses.contains(ip))
     }
 
     /// What the report says about an address of no imported device. None if it is a router, or a part of a pool.
@@ -220,8 +239,14 @@ impl<'a> Subnets<'a> {
                 ),
             });
         };
-        if address.has_router_tag() || address.has_status_dhcp() && contents.has_in_pool(ip) {
+        if address.has_router_tag() || address.has_status_dhcp() && contents.pooled.contains(ip) {
             None
+        } else if address.is_for_pool()
+            && !contents.in_use.contains(&ip)
+            && self.is_in_range(address.vrf, ip)
+        {
+            let text = "The address has the status DHCP, but is in no pool, because its IP range is not imported. Check the status of the range, --range-role and --tag.";
+            Some((Kind::LeftOut, text))
         } else if self.pool_candidate(address).is_some() {
             let text = "The address has the status DHCP, but is in no pool. Import with --dhcp-addresses, or add an IP range in NetBox.";
             Some((Kind::LeftOut, text))
@@ -230,6 +255,16 @@ impl<'a> Subnets<'a> {
             Some((Kind::NoEffect, text))
         }
     }
+}
+
+fn addresses_in_ranges(inventory: &Inventory) -> BTreeMap<Option<Link>, AddressSet> {
+    let mut by_vrf = BTreeMap::<_, AddressSet>::new();
+    for range in inventory.ranges.iter().chain(&inventory.unfiltered_ranges) {
+        if let Some(addresses) = range.ipv4() {
+            by_vrf.entry(range.vrf).or_default().insert(addresses);
+        }
+    }
+    by_vrf
 }
 
 /// The parts of a pool between some addresses.

@@ -3,10 +3,15 @@
 use std::net::Ipv4Addr;
 
 use muster_import::Imported;
+use muster_model::command::{DhcpClient, PutMode};
+use muster_model::state::Claim;
 use muster_model::{
     Actor, Command, Entry, Mac, Member, NodeId, Object, Proposal, Rejection, RequestId, Revision,
     SetName, Sha256, State, Timestamp, schema,
 };
+use serde_json::Value;
+
+const NOW: Timestamp = Timestamp(1_800_000_000_000);
 
 pub struct Cluster {
     pub state: State,
@@ -75,10 +80,34 @@ impl Cluster {
         self.propose(Command::Many(commands))
     }
 
+    /// Writes an object by hand.
+    pub fn put(&mut self, object: Value) {
+        let object = serde_json::from_value(object).unwrap();
+        let mode = PutMode::Create;
+        self.propose(Command::Put { object, mode }).unwrap();
+    }
+
+    /// The address that a client is offered if it asks for `wanted` on the link of that address.
+    pub fn offer(&self, mac: Mac, wanted: Ipv4Addr) -> Option<Ipv4Addr> {
+        let client = DhcpClient {
+            mac: Some(mac),
+            client_id: None,
+            boots: false,
+            link: vec![wanted],
+            requested: Some(wanted),
+            lease_secs: None,
+            hostname: None,
+            relay: None,
+            traits: Default::default(),
+        };
+        let offer = self.state.offer(&client, &|_| Claim::None, NOW);
+        offer.map(|offer| offer.address)
+    }
+
     fn propose(&mut self, command: Command) -> Result<usize, Rejection> {
         self.entries += 1;
         let entry = Entry {
-            at: Timestamp(1_800_000_000_000),
+            at: NOW,
             proposals: vec![Proposal {
                 request: RequestId(uuid::Uuid::nil()),
                 actor: Actor("sync".to_owned()),

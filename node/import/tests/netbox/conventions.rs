@@ -97,6 +97,77 @@ fn beside_an_out_of_band_address_the_primary_one_belongs_to_the_machine() {
     }
 }
 
+/// Its only other port is `idrac`. A switch with two management ports looks the same.
+fn server_with_only_management_ports() -> NetBox {
+    let mut netbox = server_with_management_port();
+    netbox.interfaces[0]["mac_address"] = Value::Null;
+    netbox
+}
+
+#[test]
+fn a_device_that_was_no_machine_stays_as_it_was() {
+    let mut netbox = server_with_only_management_ports();
+    netbox.imported_before(json!([
+        {"reservation": {"address": "10.1.0.1", "mac": mac(1), "name": "db1"}},
+        {"reservation": {"address": "10.1.0.9", "mac": mac(9), "name": "db1"}},
+    ]));
+    let mut cluster = Cluster::new(&[]);
+    cluster.put(
+        json!({"machine": {"name": "found1", "macs": [mac(1)], "uuid": uuid::Uuid::from_u128(1)}}),
+    );
+    for _ in ["first", "second"] {
+        let imported = netbox.import();
+        assert!(macs_by_name(&imported).is_empty());
+        assert_eq!(
+            reservations(&imported),
+            ["10.1.0.1 1 db1", "10.1.0.9 9 db1"]
+        );
+        assert_reported(&imported, "db1", "clear `Management only`");
+        cluster.sync(&imported).unwrap();
+    }
+
+    netbox.interfaces[1]["mgmt_only"] = false.into();
+    let imported = netbox.import();
+    assert_eq!(macs_by_name(&imported), ["db1 1"]);
+    assert_eq!(
+        reservations(&imported),
+        ["10.1.0.1 1 -", "10.1.0.9 9 db1-bmc"]
+    );
+}
+
+#[test]
+fn a_new_device_with_only_management_ports_becomes_a_machine() {
+    let reservation =
+        |address, number| json!({"reservation": {"address": address, "mac": mac(number)}});
+    let cases = [
+        ("a first import", None),
+        (
+            "it has the address of another device",
+            Some(json!([reservation("10.1.0.1", 7)])),
+        ),
+        (
+            "it replaces a device with the same MACs",
+            Some(json!([
+                machine_of(5, "db1", &[1]),
+                reservation("10.1.0.1", 1),
+                reservation("10.1.0.9", 9)
+            ])),
+        ),
+    ];
+    for (case, before) in cases {
+        let netbox = server_with_only_management_ports();
+        if let Some(objects) = before {
+            netbox.imported_before(objects);
+        }
+        for _ in ["first", "second"] {
+            let imported = netbox.import();
+            assert_eq!(macs_by_name(&imported), ["db1 1"], "{case}");
+            let expected = ["10.1.0.1 1 -", "10.1.0.9 9 db1-bmc"];
+            assert_eq!(reservations(&imported), expected, "{case}");
+        }
+    }
+}
+
 #[test]
 fn a_management_port_takes_no_mac_from_another_machine() {
     let mut netbox = server_with_management_port();
@@ -200,6 +271,22 @@ fn the_masks_of_the_addresses_choose_among_nested_prefixes() {
     }
 }
 
+#[test]
+fn addresses_of_another_vrf_do_not_choose_the_subnet() {
+    for (vrf, expected) in [(9, "10.4.1.0-24"), (1, "10.4.0.0-16")] {
+        let mut netbox = NetBox::new();
+        netbox.server("m1", 1);
+        for prefix in ["10.4.0.0/16", "10.4.1.0/24"] {
+            netbox.prefix(prefix, json!({"vrf": {"id": 1}}));
+        }
+        netbox.address("10.4.1.1/24", None, json!({"vrf": {"id": 1}}));
+        for address in ["10.4.9.1/16", "10.4.9.2/16"] {
+            netbox.address(address, None, json!({"vrf": {"id": vrf}}));
+        }
+        assert_eq!(subnet_names(&netbox.import()), [expected], "VRF {vrf}");
+    }
+}
+
 /// Another set may have given it a router, and an outer subnet would then be refused.
 #[test]
 fn a_subnet_of_an_earlier_import_stays_against_the_masks() {
@@ -236,6 +323,21 @@ fn a_prefix_has_no_site_but_its_vlan_has() {
 }
 
 #[test]
+fn the_report_asks_for_a_site_only_where_that_makes_a_subnet() {
+    let mut netbox = NetBox::new();
+    netbox.server("m1", 1);
+    netbox.prefix(
+        "10.0.0.0/8",
+        json!({"site": null, "status": {"value": "container"}}),
+    );
+    netbox.prefix("2001:db8::/32", json!({"site": null}));
+    let imported = netbox.import();
+    assert_reported(&imported, "10.0.0.0/8", "Only active");
+    assert_reported(&imported, "2001:db8::/32", "IPv6 prefixes are not imported");
+    assert!(!imported.report().contains("has no site"));
+}
+
+#[test]
 fn a_pool_is_kept_as_addresses_with_the_status_dhcp() {
     let mut netbox = NetBox::new();
     netbox.prefix("10.1.0.0/24", json!({}));
@@ -261,5 +363,65 @@ fn a_pool_is_kept_as_addresses_with_the_status_dhcp() {
     }
     // A forgotten flag does not delete the pools.
     netbox.how.dhcp_addresses = false;
-    assert!(netbox.refusal().contains("--allow-empty"));
+    assert!(netbox.refusal().contains("give --dhcp-addresses"));
+}
+
+/// A site that imports with `--dhcp-addresses`, and has these from 10.1.0.50 to 10.1.0.60.
+fn site_with_dhcp_addresses() -> NetBox {
+    let mut netbox = NetBox::new();
+    netbox.how.dhcp_addresses = true;
+    netbox.server("m1", 1);
+    netbox.prefix("10.1.0.0/24", json!({}));
+    for last in 50..=60 {
+        let dhcp = json!({"status": {"value": "dhcp"}});
+        netbox.address(&format!("10.1.0.{last}/24"), None, dhcp);
+    }
+    netbox
+}
+
+#[test]
+fn dhcp_addresses_do_not_hide_that_the_ranges_are_lost() {
+    // The range is beside the addresses, or has one more than they.
+    for (first, last) in [
+        ("10.1.0.100/24", "10.1.0.200/24"),
+        ("10.1.0.50/24", "10.1.0.61/24"),
+    ] {
+        let mut netbox = site_with_dhcp_addresses();
+        netbox.import();
+        netbox.range(first, last, json!({}));
+        netbox.import();
+        netbox.ranges[0]["role"] = "other".into();
+        assert!(netbox.refusal().contains("lists no IP range"), "{first}");
+
+        netbox.ranges.clear();
+        netbox.how.allow_empty = true;
+        netbox.import();
+        // From now on the site has no ranges, and may delete an address like any other object.
+        netbox.how.allow_empty = false;
+        netbox.addresses.pop();
+        let pools = json!(subnets(&netbox.import())[0].pools);
+        assert_eq!(pools, json!(["10.1.0.50-10.1.0.59"]), "{first}");
+    }
+}
+
+#[test]
+fn dhcp_addresses_in_a_range_that_is_not_imported_are_no_pool() {
+    for more in [
+        json!({"role": "vpn"}),
+        json!({"status": {"value": "reserved"}}),
+    ] {
+        let mut netbox = site_with_dhcp_addresses();
+        netbox.range("10.1.0.53/24", "10.1.0.54/24", more.clone());
+        netbox.range("10.1.0.52/24", "10.1.0.57/24", more.clone());
+        netbox.range("10.1.0.55/24", "10.1.0.55/24", more.clone());
+        let of_other_vrf = json!({"role": "vpn", "vrf": {"id": 1}});
+        netbox.range("10.1.0.59/24", "10.1.0.60/24", of_other_vrf);
+        let imported = netbox.import();
+        let pools = json!(["10.1.0.50-10.1.0.51", "10.1.0.58-10.1.0.60"]);
+        assert_eq!(json!(subnets(&imported)[0].pools), pools, "{more}");
+        for last in 52..=57 {
+            let address = format!("10.1.0.{last}/24");
+            assert_reported(&imported, &address, "its IP range is not imported");
+        }
+    }
 }

@@ -2,7 +2,7 @@
 
 use std::net::Ipv4Addr;
 
-use muster_model::Mac;
+use muster_model::{Mac, SubnetMode};
 use serde_json::{Value, json};
 
 use crate::lists::{NetBox, mac};
@@ -88,7 +88,7 @@ impl Dice {
 
     pub fn site(&mut self) -> NetBox {
         let mut netbox = NetBox::new();
-        netbox.how.allow_empty = true;
+        netbox.how.mode = SubnetMode::Full;
         netbox.how.dhcp_addresses = self.one_in(2);
         netbox.vlans.extend(self.one_in(2).then_some(1));
         // An import without any object is refused.
@@ -142,7 +142,8 @@ impl Dice {
         let mut ends = [self.ip(), self.ip()];
         ends.sort_unstable();
         let [first, last] = ends.map(|end| format!("{end}/24"));
-        let more = json!({"vrf": self.link(), "status": self.status(&["active"])});
+        let role = self.one_in(6).then_some("vpn");
+        let more = json!({"vrf": self.link(), "status": self.status(&["active"]), "role": role});
         netbox.range(&first, &last, more);
     }
 

@@ -99,18 +99,21 @@ impl NetBox {
         add(&mut self.ranges, range, more);
     }
 
-    /// A prefix with `"site": null` is one without a site.
+    /// A prefix with `"site": null` is one without a site. A range with a `role` is one that `--range-role` leaves out.
     fn inventory(&self) -> Inventory {
         let prefixes = self.prefixes.iter().cloned();
         let (without_site, of_site): (Vec<_>, Vec<_>) =
             prefixes.partition(|prefix| prefix.get("site") == Some(&Value::Null));
+        let mut ranges = self.ranges.clone();
+        ranges.retain(|range| range["role"].is_null());
         let mut inventory = Inventory {
             url: "https://netbox.example.org".to_owned(),
             devices: typed(&self.devices),
             interfaces: typed(&self.interfaces),
             prefixes: typed(&of_site),
             prefixes_without_site: Vec::new(),
-            ranges: typed(&self.ranges),
+            ranges: typed(&ranges),
+            unfiltered_ranges: typed(&self.ranges),
             addresses: typed(&self.addresses),
         };
         let vlans: Vec<Value> = self.vlans.iter().map(|id| json!({"id": id})).collect();
@@ -118,7 +121,7 @@ impl NetBox {
         inventory
     }
 
-    fn try_import(&self) -> Result<Imported, Error> {
+    pub fn try_import(&self) -> Result<Imported, Error> {
         let imported = netbox::import(&self.inventory(), &self.out(), self.how)?;
         imported.write(&self.out(), None)?;
         Ok(imported)

@@ -4,6 +4,7 @@
 
 mod cluster;
 mod conventions;
+mod cost;
 mod drawn;
 mod lists;
 mod mistakes;

@@ -5,7 +5,7 @@ use std::net::Ipv4Addr;
 
 use ipnet::IpNet;
 use muster_import::Imported;
-use muster_model::{Listed as _, Reservation};
+use muster_model::{Listed as _, Member, Object, Reservation};
 use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
@@ -13,7 +13,7 @@ use serde_json::Value;
 
 use crate::cluster::Cluster;
 use crate::drawn::Dice;
-use crate::lists::{NetBox, machines, subnets};
+use crate::lists::{NetBox, mac, machines, subnets};
 
 /// More choices than the largest site takes, with its edits.
 const CHOICES: usize = 1024;
@@ -36,6 +36,8 @@ proptest! {
         dice.edit(&mut netbox);
         let second = sync(&netbox, &mut cluster);
         prop_assert!(source_ids(&first).is_subset(&source_ids(&second)), "a machine is lost: {}", second.report());
+        check_subnets_stay(&netbox, &first, &second);
+        check_lost_ranges_cost_no_pool(&mut netbox, &second);
     }
 }
 
@@ -47,6 +49,7 @@ fn sync(netbox: &NetBox, cluster: &mut Cluster) -> Imported {
         "an object is invalid: {report}"
     );
     cluster.sync(&imported).unwrap();
+    check_offers(&imported, cluster);
     for prefix in &netbox.prefixes {
         let mut subnets = subnets(&imported).into_iter();
         let is_imported = subnets.any(|subnet| subnet.cidr.to_string() == prefix["prefix"]);
@@ -67,6 +70,78 @@ fn sync(netbox: &NetBox, cluster: &mut Cluster) -> Imported {
     assert_eq!(again.findings, imported.findings);
     assert_eq!(cluster.sync(&again), Ok(0));
     imported
+}
+
+/// No client is offered the address of a router, nor that of a node unless it is that node. Other reservations are served.
+fn check_offers(imported: &Imported, cluster: &Cluster) {
+    let nodes: Vec<&Member> = cluster.state.members().collect();
+    let routers = subnets(imported)
+        .into_iter()
+        .flat_map(|subnet| &subnet.routers);
+    let of_nodes = nodes.iter().flat_map(|node| &node.identifiers);
+    let fixed: BTreeSet<Ipv4Addr> = routers.chain(of_nodes).copied().collect();
+    let reservations = || imported.objects.iter().filter_map(Reservation::of);
+    let stranger = mac(250).parse().unwrap();
+    for client in reservations().flat_map(Reservation::macs).chain([stranger]) {
+        let mut forbidden = fixed.clone();
+        for node in nodes.iter().filter(|node| node.macs.contains(&client)) {
+            forbidden.retain(|ip| is_router(imported, *ip) || !node.identifiers.contains(ip));
+        }
+        for wanted in &fixed {
+            let offered = cluster.offer(client, *wanted);
+            assert!(
+                !offered.is_some_and(|ip| forbidden.contains(&ip)),
+                "{client} is offered {offered:?}"
+            );
+        }
+    }
+    for reservation in reservations().filter(|reservation| !fixed.contains(&reservation.address)) {
+        if cluster
+            .state
+            .problems(&Object::Reservation(reservation.clone()))
+            .is_empty()
+        {
+            let offered = cluster.offer(reservation.mac.unwrap(), reservation.address);
+            assert!(
+                offered.is_some_and(|ip| is_reserved(imported, ip)),
+                "{reservation:?}: {offered:?}"
+            );
+        }
+    }
+}
+
+/// A subnet stays while NetBox has its prefix as an active one of the site.
+fn check_subnets_stay(netbox: &NetBox, first: &Imported, second: &Imported) {
+    for subnet in subnets(first) {
+        let is_listed = netbox.prefixes.iter().any(|prefix| {
+            subnet.cidr.to_string() == prefix["prefix"]
+                && prefix["status"]["value"] == "active"
+                && prefix.get("site").is_none()
+        });
+        let stays = subnets(second)
+            .iter()
+            .any(|later| later.cidr == subnet.cidr);
+        assert!(
+            stays || !is_listed,
+            "{} is lost: {}",
+            subnet.cidr,
+            second.report()
+        );
+    }
+}
+
+/// If NetBox lists no range any more, the import is refused, or has all addresses of the pools still.
+fn check_lost_ranges_cost_no_pool(netbox: &mut NetBox, before: &Imported) {
+    netbox.ranges.clear();
+    match netbox.try_import() {
+        Ok(after) => {
+            for pool in subnets(before).into_iter().flat_map(|subnet| &subnet.pools) {
+                let stays = (pool.first..=pool.last).all(|ip| is_in_pool(&after, ip));
+                assert!(stays, "{pool} is lost: {}", after.report());
+            }
+        }
+        Err(refusal) => assert!(refusal.to_string().contains("no IP range"), "{refusal}"),
+    }
 }
 
 fn source_ids(imported: &Imported) -> BTreeSet<&String> {

@@ -77,6 +77,9 @@ fn next(object: &Unavailable) -> String {
         Ok(ObjectKind::Reservation) if object.lacks_machine => format!(
             "run `muster reservations delete {key}`, then reserve the address for an existing machine"
         ),
+        Ok(ObjectKind::Reservation) => format!(
+            "see `muster reservations get {key}`; fix or delete it. If it comes from an inventory such as NetBox, do that there"
+        ),
         Ok(ObjectKind::Medium) => {
             format!("add or import it again, or run `muster media remove {key}`")
         }
