@@ -69,10 +69,11 @@ fn translate(inventory: &Inventory, last: &LastImport, how: Translation) -> Impo
     let reservations = reservations::of(&hosts, &networks, last, &mut report);
     let reserved = reservations.keys().copied().collect();
     let subnets = Subnets::new(inventory, &networks, &hosts, &reserved, how, &mut report);
-    subnets.write(&mut site, &mut report);
+    // Reservations come first, because each one that is added later searches all pools of its subnet.
     for (reservation, place) in reservations.into_values() {
         site.add(Object::Reservation(reservation), &place, &mut report);
     }
+    subnets.write(&mut site, &mut report);
 
     let text =
         "The import does not read virtual machines, DNS names, custom fields and config contexts.";
