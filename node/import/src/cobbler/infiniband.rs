@@ -1,8 +1,23 @@
 //! Which interfaces of a system are IPoIB, and how Muster knows their ports.
 
-use muster_model::Mac;
+use std::collections::BTreeMap;
 
+use muster_model::Mac;
+use serde_json::{Map, Value, json};
+
+use super::blend::is_on;
 use super::cards::Card;
+use crate::report::Report;
+
+const RENAMED: &str = "In the installed OS, the InfiniBand port `ib0` is called `ibport0`, and so on, because the kernel \
+    may number the ports in another order. Change scripts that use the old name.";
+const WITHOUT_ADDRESS: &str = "Cobbler lacks the 20-byte address of this InfiniBand port, so the param `network` matches \
+    it by name. Most OSes give it another name, such as `ibp1s0`, and it then stays down. Put that name, or the address \
+    that `ip link` shows, into its `match`.";
+const AS_ETHERNET: &str = "This interface has a name of InfiniBand, but is set up as Ethernet because it has a MAC. If it \
+    is InfiniBand, match it in the param `network` by the 20 bytes that `ip link` shows.";
+const ODD_PARTITION: &str = "This partition of InfiniBand will not work. In the param `network`, name it after a port, \
+    which cannot be a bond, and a P_Key from 8001 to ffff, as in `ib0.8001`.";
 
 /// The address of an IPoIB interface (RFC 4391 §9.1.1). Cobbler takes it in place of a MAC.
 pub struct PortAddress([u8; 20]);
@@ -34,11 +49,78 @@ pub fn mark(cards: &mut [Card]) {
     let ports = cards.iter().filter(|card| is_port(card));
     let ports: Vec<String> = ports.map(|card| card.name.clone()).collect();
     for card in cards {
-        let parent = card.name.split('.').next().unwrap_or_default();
+        let parent = port_name(card);
         card.is_infiniband = ports
             .iter()
             .any(|port| *port == card.name || port == parent);
     }
+}
+
+/// A port or a partition in the param `network`, before [`match_ports`].
+pub fn link(card: &Card) -> Map<String, Value> {
+    let mode = match is_on(&card.text("connected_mode")) {
+        true => "connected",
+        false => "datagram",
+    };
+    Map::from_iter([("infiniband-mode".into(), mode.into())])
+}
+
+/// Matches each port in `network` by its address, and reports what will not work as it did.
+///
+/// A partition has the GUID of its port, and needs that port in the param even if Cobbler does not have it. No port gets
+/// `set-name`: a rename to a name of the kernel fails while another port has it, and that one would get the addresses.
+pub fn match_ports(system: &str, cards: &[&Card], network: &mut Value, report: &mut Report) {
+    let mut by_port: BTreeMap<&str, Vec<&Card>> = BTreeMap::new();
+    for card in cards.iter().filter(|card| !card.name.contains(':')) {
+        let subject = format!("{system} {}", card.name);
+        if card.is_infiniband && is_odd_partition(card, cards) {
+            report.check(&card.record.place, &subject, ODD_PARTITION);
+        } else if card.is_infiniband {
+            by_port.entry(port_name(card)).or_default().push(card);
+        } else if card.section() == "ethernets" && is_port_name(&card.name) {
+            report.check(&card.record.place, &subject, AS_ETHERNET);
+        }
+    }
+    for (name, mut interfaces) in by_port {
+        // The port comes before its partitions.
+        interfaces.sort_by_key(|card| &card.name);
+        let Some(first) = interfaces.first() else {
+            continue;
+        };
+        let (place, subject) = (&first.record.place, format!("{system} {name}"));
+        let port = &mut network["ethernets"][name];
+        if port.is_null() {
+            *port = link(first).into();
+        }
+        if let Some(address) = interfaces.iter().find_map(|card| PortAddress::of(card)) {
+            port["match"] = json!({"macaddress": address.with_colons()});
+            if is_kernel_name(name) {
+                report.differs(place, &subject, RENAMED);
+            }
+        } else if is_kernel_name(name) || !is_port_name(name) {
+            report.check(place, &subject, WITHOUT_ADDRESS);
+        }
+    }
+}
+
+/// The name of a port, or of the port of a partition.
+fn port_name(card: &Card) -> &str {
+    card.name.split('.').next().unwrap_or_default()
+}
+
+/// Whether it is a partition without a valid P_Key, or on something else than a port.
+fn is_odd_partition(card: &Card, cards: &[&Card]) -> bool {
+    card.name.split_once('.').is_some_and(|(port, pkey)| {
+        let is_no_port = |other: &&Card| other.name == port && !other.is_infiniband;
+        let is_valid = pkey.len() == 4 && matches!(u16::from_str_radix(pkey, 16), Ok(0x8001..));
+        !is_valid || cards.iter().any(is_no_port)
+    })
+}
+
+/// A name such as `ib0`, which depends on the order in which the kernel finds the ports.
+fn is_kernel_name(name: &str) -> bool {
+    name.strip_prefix("ib")
+        .is_some_and(|number| number.parse::<u32>().is_ok())
 }
 
 /// An interface has only one type, so the members of a bond are known by their addresses or their names.

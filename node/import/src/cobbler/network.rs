@@ -8,7 +8,7 @@ use serde_json::{Map, Value, json};
 
 use super::blend::{Blend, field, field_texts, is_on};
 use super::cards::Card;
-use super::infiniband::PortAddress;
+use super::infiniband;
 use crate::report::Report;
 
 /// In the order of the numbers that Linux also takes for them.
@@ -51,6 +51,7 @@ pub fn param(system: &str, cards: &[Card], blend: &Blend, report: &mut Report) -
             }
         }
     }
+    infiniband::match_ports(system, &cards, &mut network, report);
     let with_address = cards
         .iter()
         .find(|it| is_static(it) && !it.text("ip_address").is_empty());
@@ -128,7 +129,7 @@ fn device(card: &Card, cards: &[&Card], report: &mut Report) -> Result<Link, Pro
         return Err("Linux takes no such name for an interface");
     }
     if card.is_infiniband {
-        return Ok(infiniband(card));
+        return Ok(infiniband::link(card));
     }
     let members = cards.iter().filter(|it| it.master().as_ref() == Some(name));
     let members = Vec::from_iter(members.map(|it| it.name.as_str()));
@@ -161,20 +162,6 @@ fn device(card: &Card, cards: &[&Card], report: &mut Report) -> Result<Link, Pro
         }
     }
     Ok(link)
-}
-
-/// A port or a partition. A partition has the GUID of its port, so only its name tells them apart.
-fn infiniband(card: &Card) -> Link {
-    let mode = match is_on(&card.text("connected_mode")) {
-        true => "connected",
-        false => "datagram",
-    };
-    let mut link = Link::from_iter([("infiniband-mode".into(), mode.into())]);
-    if let Some(address) = PortAddress::of(card).filter(|_| !card.name.contains('.')) {
-        link.insert("match".into(), json!({"macaddress": address.with_colons()}));
-        link.insert("set-name".into(), card.name.as_str().into());
-    }
-    link
 }
 
 /// The routes of an interface. Its own gateway counts before that of the system.

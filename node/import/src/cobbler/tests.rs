@@ -202,7 +202,7 @@ fn infiniband_is_imported_beside_ethernet() {
     );
     let expected = json!({
         "ethernets": {
-            "ib0": {"infiniband-mode": "connected", "match": {"macaddress": PORT}, "set-name": "ib0", "mtu": 65520,
+            "ib0": {"infiniband-mode": "connected", "match": {"macaddress": PORT}, "mtu": 65520,
                 "addresses": ["10.0.8.5/24"]},
             "ib0.8001": {"infiniband-mode": "datagram", "dhcp4": true},
             "ibp1s0": {"infiniband-mode": "datagram"},
@@ -238,5 +238,58 @@ fn the_address_of_an_infiniband_port_is_reserved_once() {
         );
         let report = imported.report();
         assert!(!report.contains(Kind::LeftOut.title()), "{report}");
+    }
+}
+
+#[test]
+fn a_partition_brings_its_port_and_gives_it_the_guid() {
+    let partition = json!({"interface_type": "infiniband", "mac_address": PORT});
+    let port = json!({"interface_type": "infiniband", "static": true});
+    for interfaces in [
+        json!({"ib0.8001": partition}),
+        json!({"ib0.8001": partition, "ib0": port}),
+    ] {
+        let imported = with_interfaces(&interfaces, "");
+        let expected = json!({"ethernets": {
+            "ib0": {"infiniband-mode": "datagram", "match": {"macaddress": PORT}},
+            "ib0.8001": {"infiniband-mode": "datagram", "dhcp4": true},
+        }});
+        let network = only_machine(&imported).params.get("network");
+        assert_eq!(network, Some(&expected), "{interfaces}");
+    }
+}
+
+#[test]
+fn the_report_names_infiniband_that_will_not_work_as_it_did() {
+    let typed = |mac: &str| json!({"interface_type": "infiniband", "mac_address": mac});
+    let untyped = json!({"mac_address": "00:02:c9:31:78:f2"});
+    for (name, interface, finding) in [
+        ("ib0", typed(PORT), Some("`ibport0`")),
+        ("ib0", typed(""), Some("matches it by name")),
+        (
+            "ib0",
+            typed("00:02:c9:31:78:f2"),
+            Some("matches it by name"),
+        ),
+        ("fabric", typed(""), Some("matches it by name")),
+        ("ib0.8001", typed(""), Some("matches it by name")),
+        ("ib0", untyped, Some("set up as Ethernet")),
+        ("ib0.1", typed(PORT), Some("will not work")),
+        ("bond0.8001", typed(""), Some("will not work")),
+        ("ibp1s0", typed(""), None),
+        ("fabric", typed(PORT), None),
+    ] {
+        let interfaces = json!({
+            "eth0": {"mac_address": "52:54:00:00:00:01"},
+            "ibp2s0": {"interface_type": "bond_slave", "interface_master": "bond0"},
+            "bond0": {"interface_type": "bond", "bonding_opts": "mode=1"},
+            name: interface,
+        });
+        let report = with_interfaces(&interfaces, "").report();
+        let is_as_expected = match finding {
+            Some(text) => report.contains(text),
+            None => !report.contains("InfiniBand"),
+        };
+        assert!(is_as_expected, "{name} {interface}: {report}");
     }
 }
