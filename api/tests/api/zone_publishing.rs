@@ -87,6 +87,17 @@ async fn the_secret_is_hidden_and_goes_to_no_new_server() {
 }
 
 #[tokio::test]
+async fn a_delete_says_that_published_records_stay() {
+    let api = site().await;
+    for (mode, is_said) in [("all", true), ("paused", true), ("withdraw", false)] {
+        api.patch(PATH, &json!({"publish": mode})).await.expect(200);
+        let answer = api.delete("/api/v1/dry-run/zones/lab.example").await.text;
+        let advice = "stay on 192.0.2.53; to remove them, first set `publish: withdraw`";
+        assert_eq!(answer.contains(advice), is_said, "{mode}: {answer}");
+    }
+}
+
+#[tokio::test]
 async fn the_put_of_an_older_program_keeps_the_settings() {
     let api = site().await;
     let zone = api

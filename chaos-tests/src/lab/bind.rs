@@ -28,6 +28,7 @@ const TIMEOUT: Duration = Duration::from_secs(60);
 /// The server. It is killed when this is dropped.
 pub struct Bind {
     host: Host,
+    address: Ipv4Addr,
     dir: PathBuf,
     process: Option<Daemon>,
 }
@@ -35,12 +36,18 @@ pub struct Bind {
 impl Bind {
     /// Plugs in its host.
     pub fn new(lab: &Lab) -> Result<Self> {
-        let dir = lab.dir().join("bind");
+        Self::at(lab, "bind", ADDRESS)
+    }
+
+    /// Plugs in the host of a further server.
+    pub fn at(lab: &Lab, name: &str, address: Ipv4Addr) -> Result<Self> {
+        let dir = lab.dir().join(name);
         fs::create_dir_all(&dir)?;
         // Debian's AppArmor profile goes by the path of the program, and allows no other directory.
         fs::copy("/usr/sbin/named", dir.join("named"))?;
         Ok(Self {
-            host: lab.host("bind", Some(ADDRESS))?,
+            host: lab.host(name, Some(address))?,
+            address,
             dir,
             process: None,
         })
@@ -49,10 +56,11 @@ impl Bind {
     /// Starts it anew with these zones and their options. `algorithm` is that of the key `muster`. Zones keep their records.
     pub fn start(&mut self, algorithm: &str, zones: &[(&str, &str)]) -> Result<()> {
         self.kill();
+        let address = self.address;
         let admin_secret = ADMIN_KEY.rsplit(':').next().unwrap_or_default();
         let mut config = format!(
             "options {{ directory \"{}\"; pid-file none; session-keyfile none; recursion no; notify no; \
-             dnssec-validation no; querylog yes; listen-on {{ {ADDRESS}; }}; listen-on-v6 {{ none; }}; }};\n\
+             dnssec-validation no; querylog yes; listen-on {{ {address}; }}; listen-on-v6 {{ none; }}; }};\n\
              controls {{ }};\n\
              key muster {{ algorithm {algorithm}; secret \"{SECRET}\"; }};\n\
              key admin {{ algorithm hmac-sha256; secret \"{admin_secret}\"; }};\n",
@@ -95,7 +103,7 @@ impl Bind {
         let script = self.dir.join("nsupdate");
         fs::write(
             &script,
-            format!("server {ADDRESS}\n{}\nsend\n", lines.join("\n")),
+            format!("server {}\n{}\nsend\n", self.address, lines.join("\n")),
         )?;
         run(self
             .host
@@ -107,7 +115,7 @@ impl Bind {
 
     /// The records of a zone other than its SOA and NS, each as `NAME TTL TYPE VALUE`.
     pub fn records(&self, zone: &str) -> Result<BTreeSet<String>> {
-        let server = format!("@{ADDRESS}");
+        let server = format!("@{}", self.address);
         let arguments = [
             "-r", "-y", ADMIN_KEY, "+noall", "+answer", "+noclass", &server, zone, "AXFR",
         ];

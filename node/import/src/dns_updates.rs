@@ -23,9 +23,6 @@ pub const DNS_PORT: u16 = 53;
 pub struct DnsUpdates {
     pub senders: Vec<Sender>,
     pub targets: Vec<Target>,
-    pub ttl_secs: Option<u32>,
-    /// Whether it sends no PTR records.
-    pub is_forward_only: bool,
 }
 
 /// A subnet whose clients get names in DNS.
@@ -33,6 +30,9 @@ pub struct Sender {
     pub cidr: Ipv4Net,
     /// Default: the domain that its clients are told.
     pub domain: Option<String>,
+    pub ttl_secs: Option<u32>,
+    /// Whether it sends no PTR records.
+    pub is_forward_only: bool,
     /// Its line, and not its statement: a finding about DNS changes nothing that DHCP clients get.
     pub place: Place,
 }
@@ -84,7 +84,10 @@ impl DnsUpdates {
     /// Adds a zone for each domain, after the subnets. `own_address` is that of the old server, if it is known.
     pub fn write(self, own_address: Option<IpAddr>, site: &mut Site, report: &mut Report) {
         let mut zones = Vec::new();
-        for (name, (subnets, place)) in self.subnets_by_domain(site, report) {
+        for (name, (subnets, senders)) in self.subnets_by_domain(site, report) {
+            let Some(Sender { place, .. }) = senders.first() else {
+                continue;
+            };
             let Some(target) = parents(&name).find_map(|parent| self.target(parent)) else {
                 let text = format!(
                     "The files name no DNS server for {name}. To publish its names, write a zone with `update_servers`."
@@ -95,12 +98,16 @@ impl DnsUpdates {
             let mut zone = Zone {
                 name,
                 subnets: Some(subnets),
-                ttl_secs: self.ttl_secs,
+                ttl_secs: senders.iter().filter_map(|sender| sender.ttl_secs).min(),
                 publish: Some(PublishMode::Paused),
                 ..Zone::default()
             };
             let lacks = target.fill(&mut zone, own_address);
-            self.tell_next_steps(&zone, target, &lacks, report);
+            let is_forward_only = senders.iter().all(|sender| sender.is_forward_only);
+            for sender in senders {
+                sender.report_differences(&zone, is_forward_only, report);
+            }
+            Self::tell_next_steps(&zone, is_forward_only, target, &lacks, report);
             site.add(Object::Zone(zone), &target.place, report);
             zones.push(target);
         }
@@ -115,10 +122,10 @@ impl DnsUpdates {
         &self,
         site: &Site,
         report: &mut Report,
-    ) -> BTreeMap<String, (Vec<String>, &Place)> {
+    ) -> BTreeMap<String, (Vec<String>, Vec<&Sender>)> {
         let subnets = site.state().all::<Subnet>();
         let subnets: BTreeMap<_, _> = subnets.map(|subnet| (subnet.cidr, subnet)).collect();
-        let mut by_domain = BTreeMap::new();
+        let mut by_domain: BTreeMap<_, (Vec<_>, Vec<_>)> = BTreeMap::new();
         for sender in &self.senders {
             let Some(subnet) = subnets.get(&sender.cidr) else {
                 continue;
@@ -126,7 +133,8 @@ impl DnsUpdates {
             let name = sender.domain.as_deref().map(domain);
             match name.filter(|name| !name.is_empty()) {
                 Some(name) => {
-                    let (names, _) = by_domain.entry(name).or_insert((Vec::new(), &sender.place));
+                    let (names, senders) = by_domain.entry(name).or_default();
+                    senders.push(sender);
                     names.push(subnet.name.clone());
                 }
                 None => report.left_out(
@@ -139,7 +147,13 @@ impl DnsUpdates {
         by_domain
     }
 
-    fn tell_next_steps(&self, zone: &Zone, target: &Target, lacks: &[String], report: &mut Report) {
+    fn tell_next_steps(
+        zone: &Zone,
+        is_forward_only: bool,
+        target: &Target,
+        lacks: &[String],
+        report: &mut Report,
+    ) {
         let subject = format!("DNS updates for {}", zone.name);
         if !lacks.is_empty() {
             let text = format!(
@@ -148,11 +162,7 @@ impl DnsUpdates {
             );
             report.left_out(&target.place, &subject, text);
         }
-        let mode = if self.is_forward_only {
-            "forward"
-        } else {
-            "all"
-        };
+        let mode = if is_forward_only { "forward" } else { "all" };
         let text = format!(
             "The zone is paused. After the switch, delete the old server's records from DNS, with their DHCID or TXT \
              records, and set `publish: {mode}`. Muster also publishes the names of reservations, machines and nodes."
@@ -177,6 +187,27 @@ impl DnsUpdates {
                 let text = "Muster sends PTR records to the servers of the forward zone, with its key. Allow that there.";
                 report.differs(&target.place, &subject, text);
             }
+        }
+    }
+}
+
+impl Sender {
+    /// A zone has one TTL and one mode for all its subnets.
+    fn report_differences(&self, zone: &Zone, is_forward_only: bool, report: &mut Report) {
+        let subject = format!("DNS updates for {}", self.cidr);
+        if let Some(secs) = zone.ttl_secs.filter(|secs| self.ttl_secs != Some(*secs)) {
+            let text = format!(
+                "All records of {} get the TTL {secs}, the shortest `ddns-ttl` of its subnets.",
+                zone.name
+            );
+            report.differs(&self.place, &subject, text);
+        }
+        if self.is_forward_only && !is_forward_only {
+            let text = format!(
+                "Its addresses get PTR records too, because those of other subnets in {} do.",
+                zone.name
+            );
+            report.differs(&self.place, &subject, text);
         }
     }
 }

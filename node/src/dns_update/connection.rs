@@ -12,6 +12,7 @@ use hickory_proto::serialize::binary::{BinDecodable as _, BinDecoder, DecodeErro
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 
+use super::names;
 use super::plan::Plan;
 use super::tsig::{Key, KeyError, Verifier};
 
@@ -49,6 +50,10 @@ pub enum Error {
     Encoding(#[from] ProtoError),
     #[error(transparent)]
     Key(#[from] KeyError),
+    #[error("it has no zone for {}", names::text(.0))]
+    NoZone(Box<Name>),
+    #[error("it answers {}", names::mnemonic(*.0))]
+    RefusesAll(Refusal),
 }
 
 /// The code with which a server has turned down one request.
@@ -75,19 +80,25 @@ struct Reply {
     records: Vec<Record>,
 }
 
-/// The servers of a zone. It stays with one until that fails.
+/// The servers of a zone. It stays with one until that fails, or takes no updates.
 pub struct Connection {
     /// The one in use is the first.
     servers: Vec<SocketAddr>,
     key: Key,
+    /// The name of Muster's zone.
+    domain: Name,
+    /// Whether the server in use is known to take updates there.
+    is_vetted: bool,
     stream: Option<TcpStream>,
 }
 
 impl Connection {
-    pub fn new(servers: Vec<SocketAddr>, key: Key) -> Self {
+    pub fn new(servers: Vec<SocketAddr>, key: Key, domain: Name) -> Self {
         Self {
             servers,
             key,
+            domain,
+            is_vetted: false,
             stream: None,
         }
     }
@@ -107,16 +118,42 @@ impl Connection {
         self.close();
         let failed = self.servers.len().min(1);
         self.servers.rotate_left(failed);
+        self.is_vetted = false;
+    }
+
+    /// Fails if the server in use takes no updates, and there is another one to turn to.
+    ///
+    /// A secondary answers all queries, so without this it would be kept for good after one outage of the primary.
+    pub async fn vet(&mut self) -> Result<(), Error> {
+        if self.is_vetted || self.servers.len() < 2 {
+            return Ok(());
+        }
+        let domain = self.domain.clone();
+        let Some(soa) = self.zone_of(&domain).await? else {
+            return Err(Error::NoZone(Box::new(domain)));
+        };
+        if let Verdict::Refused(refusal) = self.update(&soa.apex, &[]).await? {
+            return Err(Error::RefusesAll(refusal));
+        }
+        self.is_vetted = true;
+        Ok(())
     }
 
     /// The zone that has a name, if the server is authoritative for it.
     pub async fn zone_of(&mut self, name: &Name) -> Result<Option<Soa>, Error> {
-        let reply = self.ask(query(name, RecordType::SOA)).await?;
-        let zone = reply.records.iter().find_map(|record| {
-            let soa = soa_of(record)?;
-            soa.apex.zone_of(name).then_some(soa)
-        });
-        Ok(zone.filter(|_| reply.header.metadata.authoritative))
+        let mut name = name.clone();
+        loop {
+            let reply = self.ask(query(&name, RecordType::SOA)).await?;
+            let mut soas = reply.records.iter().filter_map(soa_of);
+            let zone = soas.find(|soa| soa.apex.zone_of(&name));
+            let is_apex = zone.as_ref().is_some_and(|soa| soa.apex == name);
+            let is_alias = reply.header.counts.answers > 0 && !is_apex;
+            if !is_alias || name.is_root() {
+                return Ok(zone.filter(|_| reply.header.metadata.authoritative));
+            }
+            // The reply is about the target of a CNAME, perhaps a wildcard. An alias is in the zone of its parent.
+            name = name.base_name();
+        }
     }
 
     /// The records of a name with one type.
@@ -152,7 +189,11 @@ impl Connection {
             match self.ask(message).await?.header.metadata.response_code {
                 ResponseCode::NoError => Verdict::Applied,
                 ResponseCode::YXRRSet | ResponseCode::NXRRSet => Verdict::Outdated,
-                code => Verdict::Refused(code),
+                code => {
+                    // It may have become a secondary.
+                    self.is_vetted = false;
+                    Verdict::Refused(code)
+                }
             },
         )
     }

@@ -16,6 +16,9 @@ use super::names::Records;
 /// A name of its own keeps a marker apart from the TXT records of others, which prerequisites would have to list.
 const LABEL: &str = "_muster";
 
+/// How each marker begins.
+const OWNER_PREFIX: &str = "owner=";
+
 /// The longest name that leaves room for that label.
 pub const NAME_MAX: usize = 253 - LABEL.len() - 1;
 
@@ -42,12 +45,21 @@ pub fn marked_name(marker: &Name) -> Option<Name> {
     is_marker.then(|| marker.base_name())
 }
 
+/// Whether a record is a marker, of whichever owner.
+pub fn is_marker(data: &RData) -> bool {
+    let RData::TXT(text) = data else {
+        return false;
+    };
+    let first = text.txt_data.first();
+    first.is_some_and(|part| part.starts_with(OWNER_PREFIX.as_bytes()))
+}
+
 impl Owner {
     /// A restore gives a cluster a new id, but keeps its CA.
     pub fn new(ca_pem: &str, zone: &str) -> Self {
         let mut digest = hex::encode(Sha256::digest(format!("{ca_pem}\n{zone}")));
         digest.truncate(16);
-        Self(format!("owner={digest}"))
+        Self(format!("{OWNER_PREFIX}{digest}"))
     }
 
     /// A marker as a record.

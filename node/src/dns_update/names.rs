@@ -3,6 +3,7 @@
 use std::net::IpAddr;
 use std::sync::Arc;
 
+use hickory_proto::op::ResponseCode;
 use hickory_proto::rr::rdata::{A, AAAA, PTR};
 use hickory_proto::rr::{Name, RData, RecordType};
 use muster_storage::model::RecordValue;
@@ -58,6 +59,11 @@ pub fn shown(key: &DnsKey) -> String {
         DnsKey::Name(name) => name.to_string(),
         DnsKey::Address(address) => address.to_string(),
     }
+}
+
+/// A code as servers log it, such as `REFUSED`.
+pub fn mnemonic(code: ResponseCode) -> String {
+    format!("{code:?}").to_ascii_uppercase()
 }
 
 /// The types of the records that a key can have.

@@ -13,7 +13,7 @@ use rand::seq::IndexedRandom as _;
 use tokio::time::Instant;
 
 use super::connection::{Connection, Error, Refusal, Verdict};
-use super::markers::{Marker, Owner};
+use super::markers::{Marker, Owner, is_marker};
 use super::names::{self, Records, addresses, domain_of, types_of, value_of};
 use super::plan::{Plan, Planner};
 use super::queue::Queue;
@@ -63,6 +63,7 @@ impl Reconciler {
 
     /// Does the next piece of work. Returns false if there is none. After an error, the work is still due.
     pub async fn step(&mut self, wanted: &Wanted) -> Result<bool, Error> {
+        self.connection.vet().await?;
         if Instant::now() >= self.next_check {
             self.check(wanted).await?;
         }
@@ -189,7 +190,7 @@ impl Reconciler {
         self.zones.get(self.apexes.get(&domain_of(key)?)?.as_ref()?)
     }
 
-    /// The records that a key should have. An address gets no PTR record to a name that is somebody else's.
+    /// The records that a key should have. An address gets no PTR record to a name that is somebody else's, or has no zone.
     fn target(&self, key: &DnsKey, wanted: &Wanted) -> Records {
         let records = wanted.get(key).cloned().unwrap_or_default();
         let (DnsKey::Address(address), [RecordValue::Ptr(name)]) = (key, &*records) else {
@@ -202,7 +203,14 @@ impl Reconciler {
             (zone.conflicts.contains(&name) || zone.refused.contains(&name))
                 && !made.any(|made| made == *address)
         });
-        if is_denied {
+        let apex = domain_of(&name).and_then(|domain| self.apexes.get(&domain));
+        let is_homeless = apex == Some(&None) && wanted.get(&name).is_some();
+        // One that exists stays, because the server may only have failed to load the zone.
+        let is_made = || {
+            self.known_marker(key)
+                .is_some_and(|marker| marker.records == records)
+        };
+        if is_denied || is_homeless && !is_made() {
             Records::default()
         } else {
             records
@@ -216,6 +224,10 @@ impl Reconciler {
             .get(apex)
             .filter(|zone| !zone.needs_lookup(key))?;
         let (marker, target) = (zone.markers.get(key), self.target(key, wanted));
+        // Without a transfer, only a query finds what an earlier task has published.
+        if marker.is_none() && zone.transfer_refusal.is_some() && wanted.withdraws(key) {
+            return None;
+        }
         let is_done = match marker {
             Some(marker) => marker.records == target && marker.ttl == self.ttl,
             None => target.is_empty(),
@@ -305,12 +317,12 @@ impl Reconciler {
             return Ok((None, Outcome::Done));
         };
         let connection = &mut self.connection;
-        let (marker, found) = match look_up(connection, &self.owner, &planner, key).await? {
-            Ok(both) => both,
+        let found = match look_up(connection, &self.owner, &planner, key).await? {
+            Ok(found) => found,
             Err(refusal) => return Ok((known, Outcome::Refused(refusal))),
         };
-        if let Some(marker) = marker {
-            let plan = planner.change(&marker, &found, target);
+        if let Some(marker) = found.marker {
+            let plan = planner.change(&marker, &found.records, target);
             let verdict = match plan.updates.is_empty() {
                 true => Verdict::Applied,
                 false => connection.update(apex, std::slice::from_ref(&plan)).await?,
@@ -332,10 +344,11 @@ impl Reconciler {
         }
         // What was found may come from a wildcard. Only the prerequisites tell whether the name is free.
         let plan = planner.claim(target);
+        let is_duplicate = *found.records == **target && !found.has_other_owner;
         Ok(
             match connection.update(apex, std::slice::from_ref(&plan)).await? {
                 Verdict::Applied => (plan.marker, Outcome::Done),
-                Verdict::Outdated if *found == **target => (None, Outcome::Duplicate),
+                Verdict::Outdated if is_duplicate => (None, Outcome::Duplicate),
                 Verdict::Outdated => (None, Outcome::Conflict),
                 Verdict::Refused(refusal) => (None, Outcome::Refused(refusal)),
             },
@@ -363,6 +376,8 @@ impl Reconciler {
     /// Fills in what is known of the server.
     pub fn report(&self, status: &mut ZoneStatus) {
         let zones = || self.zones.iter();
+        let server = self.connection.server();
+        status.server = server.map(|server| server.to_string()).unwrap_or_default();
         status.published = zones().map(|(_, zone)| zone.markers.len()).sum();
         status.waiting = self.queue.len();
         status.conflicts = zones()
@@ -376,19 +391,27 @@ impl Reconciler {
             .filter_map(|(domain, keys)| Unpublished::new(domain, keys, None))
             .collect();
         status.without_transfer = zones()
-            .filter(|(_, zone)| zone.transfer_refusal.is_some() && !zone.markers.is_empty())
+            .filter(|(_, zone)| zone.transfer_refusal.is_some())
             .map(|(apex, _)| names::text(apex))
             .collect();
     }
 }
 
-/// Muster's marker of a key, and the records of the key in order.
+/// What the server has for a key.
+struct Found {
+    /// That of this owner.
+    marker: Option<Marker>,
+    has_other_owner: bool,
+    /// In order.
+    records: Vec<RecordValue>,
+}
+
 async fn look_up(
     connection: &mut Connection,
     owner: &Owner,
     planner: &Planner<'_>,
     key: &DnsKey,
-) -> Result<Result<(Option<Marker>, Vec<RecordValue>), Refusal>, Error> {
+) -> Result<Result<Found, Refusal>, Error> {
     let of_name = types_of(key).iter().map(|kind| (&planner.name, *kind));
     let questions: Vec<_> = of_name
         .chain([(&planner.marker_name, RecordType::TXT)])
@@ -400,7 +423,12 @@ async fn look_up(
             Err(refusal) => return Ok(Err(refusal)),
         }
     }
-    let mut found: Vec<_> = all.iter().filter_map(value_of).collect();
-    found.sort_unstable();
-    Ok(Ok((all.iter().find_map(|data| owner.read(data)), found)))
+    let mut records: Vec<_> = all.iter().filter_map(value_of).collect();
+    records.sort_unstable();
+    let marker = all.iter().find_map(|data| owner.read(data));
+    Ok(Ok(Found {
+        has_other_owner: marker.is_none() && all.iter().any(is_marker),
+        marker,
+        records,
+    }))
 }

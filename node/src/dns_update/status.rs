@@ -21,6 +21,8 @@ const EXAMPLES_MAX: usize = 5;
 pub struct ZoneStatus {
     /// The name of the zone.
     pub zone: String,
+    /// The server in use.
+    pub server: String,
     /// Why the last request has failed.
     pub failure: Option<Failure>,
     /// How many have records that Muster has made.
@@ -47,8 +49,21 @@ pub struct Failure {
     pub server: String,
     /// The reason.
     pub why: String,
-    /// Whether the key is at fault, and not the connection.
-    pub is_about_key: bool,
+    /// What is at fault.
+    pub cause: Cause,
+}
+
+/// What is at fault in a [`Failure`].
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Cause {
+    /// The server does not answer, or not in DNS.
+    #[default]
+    Connection,
+    /// It does not accept the key.
+    Key,
+    /// It takes no update of the zone, as a secondary does.
+    NoUpdates,
 }
 
 /// Names or addresses in one domain that lack their records for the same reason.
@@ -78,7 +93,7 @@ impl Unpublished {
             domain: names::text(domain),
             count: keys.len(),
             examples: keys.iter().take(EXAMPLES_MAX).map(names::shown).collect(),
-            code: code.map(|code| format!("{code:?}").to_ascii_uppercase()),
+            code: code.map(names::mnemonic),
         })
     }
 
@@ -111,6 +126,11 @@ impl SharedStatus {
         let mut shared = self.0.lock();
         fill(&mut shared.0);
         shared.1 = behind_since;
+    }
+
+    /// Starts the delay, unless it runs already. [`SharedStatus::set_progress`] ends it.
+    pub fn fall_behind(&self, since: Instant) {
+        self.0.lock().1.get_or_insert(since);
     }
 
     /// Returns whether that is news.

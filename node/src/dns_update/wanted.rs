@@ -7,7 +7,7 @@ use std::ops::Bound;
 use std::sync::Arc;
 
 use muster_storage::event::Subject;
-use muster_storage::model::{Listed as _, Machine, Object, Record, Zone};
+use muster_storage::model::{Listed as _, Machine, Object, PublishMode, Record, Zone};
 use muster_storage::state::{DnsKey, NameOwner, NameSource};
 use muster_storage::{Change, State, Timestamp};
 use uuid::Uuid;
@@ -30,7 +30,9 @@ enum Sweep {
 /// The records of one zone, by name and by address.
 #[derive(Default)]
 pub struct Wanted {
+    /// Also those that `mode` withdraws. If the server refuses transfers, only they say where to look for old records.
     records: BTreeMap<DnsKey, Records>,
+    mode: PublishMode,
     /// The names that stand for each address. A change does not say which name an address had before.
     names_by_address: BTreeSet<(IpAddr, Arc<str>)>,
     /// Nor does it say which name and MACs a machine had.
@@ -45,7 +47,22 @@ pub struct Wanted {
 impl Wanted {
     /// None if the key should have no records.
     pub fn get(&self, key: &DnsKey) -> Option<&Records> {
-        self.records.get(key)
+        self.records.get(key).filter(|_| !self.withdraws(key))
+    }
+
+    /// Whether the mode allows a key no records.
+    pub fn withdraws(&self, key: &DnsKey) -> bool {
+        matches!(
+            (self.mode, key),
+            (PublishMode::Withdraw, _) | (PublishMode::Forward, DnsKey::Address(_))
+        )
+    }
+
+    /// Sets which of the records are wanted.
+    pub fn set_mode(&mut self, mode: PublishMode) {
+        if std::mem::replace(&mut self.mode, mode) != mode {
+            self.changed.extend(self.records.keys().cloned());
+        }
     }
 
     /// The keys whose records have changed since the last call.

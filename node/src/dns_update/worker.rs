@@ -1,5 +1,6 @@
 //! The task that publishes one zone: it reads the changes of the state, sends them, and waits out failures.
 
+use std::borrow::Cow;
 use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
@@ -8,7 +9,7 @@ use base64::engine::general_purpose::STANDARD;
 use muster_client::guard;
 use muster_raft::{Cluster, Follow};
 use muster_site::prepare;
-use muster_storage::model::{Object, Subnet, Subnet6, Zone};
+use muster_storage::model::{Object, PublishMode, Subnet, Subnet6, Zone};
 use muster_storage::state::DnsKey;
 use muster_storage::{Revision, State};
 use tokio::time::{Instant, sleep};
@@ -17,7 +18,7 @@ use super::connection::{Connection, Error};
 use super::markers::Owner;
 use super::names;
 use super::reconciler::Reconciler;
-use super::status::{Failure, SharedStatus};
+use super::status::{Cause, Failure, SharedStatus};
 use super::tsig::Key;
 use super::wanted::Wanted;
 
@@ -26,6 +27,9 @@ const IDLE: Duration = Duration::from_millis(250);
 
 /// How long the state is read at a time.
 const READ_MAX: Duration = Duration::from_millis(2);
+
+/// The pause between two such reads. Without it, a sweep would take a whole core for each zone.
+const READ_PAUSE: Duration = Duration::from_millis(1);
 
 /// The first and the longest pause after a failure.
 const RETRY_MIN: Duration = Duration::from_millis(500);
@@ -51,7 +55,7 @@ pub async fn run(cluster: Cluster, settings: Zone, status: SharedStatus) {
                 Err(why) => status.set_failure(Some(Failure {
                     server: settings.update_servers.join(", "),
                     why,
-                    is_about_key: true,
+                    cause: Cause::Key,
                 })),
             };
         }
@@ -61,14 +65,17 @@ pub async fn run(cluster: Cluster, settings: Zone, status: SharedStatus) {
     let mut reconciler = Reconciler::new(connection, owner, settings.ttl());
     let starts = cluster.read(|state| starting_points(state, &settings.name));
     reconciler.queue.extend(starts);
-    let mut reader = Reader::new(cluster, settings.name.clone());
+    let mut reader = Reader::new(cluster, settings.name.clone(), status.clone());
     let (mut pause, mut retry_at, mut report_at) = (RETRY_MIN, Instant::now(), Instant::now());
     loop {
-        reader.catch_up().await;
-        reconciler.queue.extend(reader.wanted.take_changed());
+        let Ok(wanted) = reader.catch_up().await else {
+            sleep(IDLE).await;
+            continue;
+        };
+        reconciler.queue.extend(wanted.take_changed());
         let mut is_busy = false;
         if Instant::now() >= retry_at {
-            let result = reconciler.step(&reader.wanted).await;
+            let result = reconciler.step(wanted).await;
             note_result(
                 &settings,
                 &status,
@@ -112,7 +119,8 @@ fn connection_for(cluster: &Cluster, zone: &Zone) -> Result<Connection, String> 
         .and_then(names::name)
         .ok_or("the key has no name")?;
     let key = Key::new(name, zone.tsig_algorithm.unwrap_or_default(), &secret);
-    Ok(Connection::new(servers, key))
+    let domain = names::name(&zone.name).ok_or("DNS cannot carry the name of the zone")?;
+    Ok(Connection::new(servers, key, domain))
 }
 
 /// Only the beginning and the end of an outage are logged.
@@ -125,7 +133,11 @@ fn note_result(
     let failure = error.map(|error| Failure {
         server: server.map(|server| server.to_string()).unwrap_or_default(),
         why: error.to_string(),
-        is_about_key: matches!(error, Error::Key(_)),
+        cause: match error {
+            Error::Key(_) => Cause::Key,
+            Error::NoZone(_) | Error::RefusesAll(_) => Cause::NoUpdates,
+            _ => Cause::Connection,
+        },
     });
     match (status.set_failure(failure), error) {
         (true, Some(error)) => tracing::warn!(zone = zone.name, %error, "DNS updates are delayed"),
@@ -161,10 +173,14 @@ fn starting_points(state: &State, zone: &str) -> Vec<DnsKey> {
         .collect()
 }
 
+/// The zone is deleted or paused. Its task is about to be aborted, unless that is undone first.
+struct Suspended;
+
 /// Keeps [`Wanted`] up to date.
 struct Reader {
     cluster: Cluster,
     zone: String,
+    status: SharedStatus,
     wanted: Wanted,
     follow: Follow,
     /// The revision at the last regular sweep, and when the next one may be.
@@ -172,56 +188,74 @@ struct Reader {
 }
 
 impl Reader {
-    fn new(cluster: Cluster, zone: String) -> Self {
+    fn new(cluster: Cluster, zone: String, status: SharedStatus) -> Self {
         Self {
             follow: cluster.follow(cluster.read(State::revision)),
             cluster,
             zone,
+            status,
             wanted: Wanted::default(),
             swept: (None, Instant::now()),
         }
     }
 
-    async fn catch_up(&mut self) {
+    /// Hands out the table only when it is complete: the records of a name that it lacks would be deleted.
+    async fn catch_up(&mut self) -> Result<&mut Wanted, Suspended> {
         let (started, revision) = (Instant::now(), self.cluster.read(State::revision));
-        let mut sweeps = started >= self.swept.1 && self.swept.0 != Some(revision);
+        let sweeps = started >= self.swept.1 && self.swept.0 != Some(revision);
+        if sweeps {
+            self.wanted.sweep();
+        }
+        self.read_all(started).await?;
+        if sweeps {
+            // A name may have moved meanwhile to an owner that the sweep had passed.
+            self.read_all(started).await?;
+            let pause = (started.elapsed() * SWEEP_PAUSE_FACTOR).max(SWEEP_MIN);
+            self.swept = (Some(revision), Instant::now() + pause);
+        }
+        Ok(&mut self.wanted)
+    }
+
+    /// Works through the changes so far, and through the sweep if one is due.
+    async fn read_all(&mut self, started: Instant) -> Result<(), Suspended> {
+        let revision = self.cluster.read(State::revision);
         while self.follow.position() < revision {
             match self.follow.waiting() {
                 Ok(changes) if changes.is_empty() => break,
                 Ok(changes) => self.wanted.follow(changes),
-                Err(_) => (self.follow, sweeps) = (self.cluster.follow(revision), true),
+                Err(_) => {
+                    self.follow = self.cluster.follow(revision);
+                    self.wanted.sweep();
+                }
             }
         }
-        if sweeps {
-            self.wanted.sweep();
+        while self.read_some()? {
+            // Nothing is published meanwhile.
+            self.status.fall_behind(started);
+            sleep(READ_PAUSE).await;
         }
-        while self.read_some() {
-            tokio::task::yield_now().await;
-        }
-        if sweeps {
-            let pause = (started.elapsed() * SWEEP_PAUSE_FACTOR).max(SWEEP_MIN);
-            self.swept = (Some(revision), Instant::now() + pause);
-        }
+        Ok(())
     }
 
     /// Returns whether there is more to read.
-    fn read_some(&mut self) -> bool {
+    fn read_some(&mut self) -> Result<bool, Suspended> {
         let now = self.cluster.now();
         self.cluster.read(|state| {
-            // If it is deleted or paused, this task is about to be aborted.
-            let Some(zone) = state
-                .get::<Zone>(&self.zone)
-                .filter(|zone| zone.publishes())
-            else {
-                return false;
-            };
+            let zone = state.get::<Zone>(&self.zone);
+            let zone = zone.filter(|zone| zone.publishes()).ok_or(Suspended)?;
+            let mode = zone.publish.unwrap_or_default();
+            self.wanted.set_mode(mode);
+            let mut zone = Cow::Borrowed(zone);
+            if mode != PublishMode::All {
+                zone.to_mut().publish = Some(PublishMode::All);
+            }
             let until = Instant::now() + READ_MAX;
-            while self.wanted.step(state, zone, now) {
+            while self.wanted.step(state, &zone, now) {
                 if Instant::now() >= until {
-                    return true;
+                    return Ok(true);
                 }
             }
-            false
+            Ok(false)
         })
     }
 }

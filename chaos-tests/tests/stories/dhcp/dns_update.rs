@@ -421,6 +421,97 @@ fn doctor_says_what_the_server_refuses_and_the_rest_is_published() -> Result<()>
 
 #[test]
 #[ignore = "needs the lab"]
+fn publishing_returns_to_the_primary_from_a_server_that_takes_no_updates() -> Result<()> {
+    let cluster = Cluster::found(1)?;
+    with_logs(&cluster, || {
+        let zones = [FORWARD, REVERSE];
+        let config = zones.map(|zone| (zone, OPEN));
+        let mut primary = Bind::new(cluster.lab())?;
+        primary.start("hmac-sha256", &config)?;
+        let mut second = Bind::at(cluster.lab(), "second", Ipv4Addr::new(10, 77, 0, 54))?;
+        let read_only = zones.map(|zone| (zone, "allow-transfer { key muster; };"));
+        second.start("hmac-sha256", &read_only)?;
+        let both = zone().replace(']', ", 10.77.0.54]");
+        cluster.apply(&format!("{}---\n{both}", content::SUBNET))?;
+        reserve(&cluster, "early", 21)?;
+        let early = host("early", [10, 77, 0, 21]);
+        expect(&primary, &zones, "the first name", &[&early])?;
+
+        primary.kill();
+        reserve(&cluster, "late", 22)?;
+        doctor(
+            &cluster,
+            "10.77.0.54:53 takes no updates: it answers REFUSED",
+            true,
+        )?;
+        metric(&cluster, "muster_dns_update_up", |up| up == 0.0)?;
+        primary.start("hmac-sha256", &config)?;
+        let late = host("late", [10, 77, 0, 22]);
+        expect(&primary, &zones, "its restart", &[&early, &late])?;
+        doctor(&cluster, "dns-updates", false)
+    })
+}
+
+/// Pauses the zone, and waits until its task has ended with all that it knew.
+fn pause(cluster: &Cluster) -> Result<()> {
+    metric(cluster, "muster_dns_update_up", |up| up == 1.0)?;
+    patch_zone(cluster, "publish: paused")?;
+    metric(cluster, "muster_dns_update_up", |up| up == 0.0)
+}
+
+#[test]
+#[ignore = "needs the lab"]
+fn names_below_a_wildcard_alias_are_published_and_withdrawn_without_transfers() -> Result<()> {
+    let cluster = Cluster::found(1)?;
+    with_logs(&cluster, || {
+        let zones = [FORWARD, REVERSE];
+        let closed = OPEN.replace("key muster; ", "");
+        let config = zones.map(|zone| (zone, closed.as_str()));
+        let mut bind = Bind::new(cluster.lab())?;
+        bind.start("hmac-sha256", &config[1..])?;
+        cluster.apply(content::SUBNET)?;
+        reserve(&cluster, "web", 21)?;
+        cluster.apply(&zone())?;
+        doctor(&cluster, "has no zone for lab.example.org", true)?;
+        let waiting = r#"muster_dns_update_names{zone="lab.example.org",state="waiting""#;
+        metric(&cluster, waiting, |count| count == 0.0)?;
+        ensure!(bind.records(REVERSE)?.is_empty(), "a PTR record to nothing");
+
+        pause(&cluster)?;
+        bind.start("hmac-sha256", &config)?;
+        let wildcard = lines(&["*.example.org. 300 CNAME www.example.net."]);
+        bind.update(&[&format!("add {}", wildcard[0])])?;
+        patch_zone(&cluster, "publish: all")?;
+        let web = host("web", [10, 77, 0, 21]);
+        expect(&bind, &zones, "the name", &[&wildcard, &web])?;
+
+        pause(&cluster)?;
+        patch_zone(&cluster, "publish: withdraw")?;
+        expect(&bind, &zones, "the withdrawal", &[&wildcard])?;
+        doctor(&cluster, "does not transfer example.org", true)
+    })
+}
+
+#[test]
+#[ignore = "needs the lab"]
+fn the_same_record_of_another_cluster_is_a_conflict() -> Result<()> {
+    let cluster = Cluster::found(1)?;
+    with_logs(&cluster, || {
+        let zones = [FORWARD, REVERSE];
+        let mut bind = Bind::new(cluster.lab())?;
+        bind.start("hmac-sha256", &zones.map(|zone| (zone, OPEN)))?;
+        bind.update(&[
+            "add web.lab.example.org. 60 A 10.77.0.21",
+            "add _muster.web.lab.example.org. 60 TXT owner=0123456789abcdef ttl=60 A=10.77.0.21",
+        ])?;
+        cluster.apply(&format!("{}---\n{}", content::SUBNET, zone()))?;
+        reserve(&cluster, "web", 21)?;
+        doctor(&cluster, "did not make for web.lab.example.org", true)
+    })
+}
+
+#[test]
+#[ignore = "needs the lab"]
 fn a_restored_cluster_owns_its_records_and_sends_only_what_has_changed() -> Result<()> {
     /// Enough for a transfer of several messages.
     const HOSTS: u32 = 1000;
@@ -484,6 +575,21 @@ fn a_restored_cluster_owns_its_records_and_sends_only_what_has_changed() -> Resu
             .filter(|line| line.contains("key muster"))
             .count();
         ensure!(requests < 100, "{log}");
+
+        node.stop(TIMEOUT)?;
+        fs::remove_dir_all(node.data_dir())?;
+        let restore = [
+            "restore",
+            &file,
+            "--passphrase-file",
+            &passphrase,
+            "--without-receivers",
+        ];
+        node.cli(&restore)?.ok()?;
+        node.start()?;
+        node.wait_serving(TIMEOUT)?;
+        let listed = cluster.cli(&["zones", "list"])?.stdout;
+        ensure!(listed.contains(r#""paused""#), "{listed}");
         Ok(())
     })
 }

@@ -93,6 +93,43 @@ fn both_servers_become_the_same_paused_zones_with_the_secret_apart() {
 }
 
 #[test]
+fn subnets_without_a_domain_of_their_own_share_the_zone_of_the_global_option() {
+    let dhcpd = DHCPD.replace("ddns-domainname \"gpu.example.org.\";", "");
+    let kea = KEA
+        .replace(r#", "ddns-qualifying-suffix": "gpu.example.org""#, "")
+        .replace(
+            r#""ddns-qualifying-suffix": "lab.example.org.""#,
+            r#""option-data": [{"name": "domain-name", "data": "lab.example.org"}]"#,
+        );
+    for (source, files) in [
+        (Source::Isc, &[dhcpd.as_str()][..]),
+        (Source::Kea, &[kea.as_str(), KEA_DDNS][..]),
+    ] {
+        let (zones, _, report) = import(source, files);
+        assert_eq!(zones.len(), 1, "{report}");
+        assert_eq!(zones[0]["subnets"], json!(["10.0.0.0-24", "10.0.1.0-24"]));
+    }
+}
+
+#[test]
+fn the_ttl_and_the_reverse_updates_of_a_scope_hold_only_there() {
+    let domain = "ddns-domainname \"gpu.example.org.\";";
+    let scoped = "ddns-ttl 30; do-reverse-updates off;";
+    let apart = DHCPD.replace(domain, &format!("{domain} {scoped}"));
+    let (zones, _, report) = import(Source::Isc, &[&apart]);
+    assert_eq!([&zones[0]["ttl_secs"], &zones[1]["ttl_secs"]], [30, 300]);
+    for said in ["`publish: forward`", "`publish: all`"] {
+        assert!(report.contains(said), "{said}: {report}");
+    }
+
+    let (zones, _, report) = import(Source::Isc, &[&DHCPD.replace(domain, scoped)]);
+    assert_eq!(zones[0]["ttl_secs"], 30);
+    for said in ["get the TTL 30", "get PTR records too", "`publish: all`"] {
+        assert!(report.contains(said), "{said}: {report}");
+    }
+}
+
+#[test]
 fn a_dns_server_on_the_loopback_gets_the_address_of_the_old_server() {
     let (zones, ..) = import(Source::Isc, &[&DHCPD.replace("192.0.2.53", "127.0.0.1")]);
     assert_eq!(

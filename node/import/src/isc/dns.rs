@@ -17,6 +17,8 @@ const SERVER_STATEMENTS: [&str; 4] = ["primary", "primary6", "secondary", "secon
 #[derive(Clone, Default)]
 struct Scope {
     domain: Option<String>,
+    ttl_secs: Option<u32>,
+    is_forward_only: bool,
     is_off: bool,
 }
 
@@ -90,6 +92,8 @@ impl DnsReader<'_, '_> {
                 .extend(cidr.filter(|_| !inner.is_off).map(|cidr| Sender {
                     cidr,
                     domain: inner.domain,
+                    ttl_secs: inner.ttl_secs,
+                    is_forward_only: inner.is_forward_only,
                     place: statement.place.at(statement.place.line),
                 }));
         }
@@ -98,17 +102,14 @@ impl DnsReader<'_, '_> {
 
     /// Returns whether the statement is translated.
     fn setting(&mut self, statement: &Statement, scope: &mut Scope) -> bool {
-        let updates = &mut self.import.dns_updates;
         match statement.words()[..] {
             ["ddns-update-style", _] => {}
             ["ddns-rev-domainname", _] if domain(&statement.text(1)) == "in-addr.arpa" => {}
             ["ddns-updates", flag] => scope.is_off = is_off(flag),
             ["ddns-domainname", "\""] => scope.domain = Some(statement.text(1)),
             ["ddns-domainname", "=", "\""] => scope.domain = Some(statement.text(2)),
-            ["ddns-ttl", secs] if secs.parse::<u32>().is_ok() => {
-                updates.ttl_secs = secs.parse().ok()
-            }
-            ["do-reverse-updates", flag] => updates.is_forward_only |= is_off(flag),
+            ["ddns-ttl", secs] if secs.parse::<u32>().is_ok() => scope.ttl_secs = secs.parse().ok(),
+            ["do-reverse-updates", flag] => scope.is_forward_only = is_off(flag),
             ["update-static-leases" | "do-forward-updates", flag] if !is_off(flag) => {}
             ["key", _] if statement.block.is_some() => {}
             ["zone", _] if statement.block.is_some() => self.zone(statement),

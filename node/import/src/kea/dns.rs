@@ -37,6 +37,8 @@ pub fn read_senders(
                     domain: [&network.settings.suffix, &suffix]
                         .into_iter()
                         .find_map(Clone::clone),
+                    ttl_secs: None,
+                    is_forward_only: false,
                     place: network.place.at(network.place.line),
                 }
             }));
@@ -71,7 +73,9 @@ pub fn read_daemon(path: &Path, import: &mut Import<'_>) {
     let keys: Vec<_> = keys.map(|record| key(record, &mut import.report)).collect();
     let forward = targets(&mut daemon, "forward-ddns", &keys, &mut import.report);
     let reverse = targets(&mut daemon, "reverse-ddns", &keys, &mut import.report);
-    import.dns_updates.is_forward_only = reverse.is_empty();
+    for sender in &mut import.dns_updates.senders {
+        sender.is_forward_only = reverse.is_empty();
+    }
     import
         .dns_updates
         .targets

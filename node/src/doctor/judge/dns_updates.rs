@@ -2,7 +2,7 @@
 
 use super::cluster::MANY;
 use super::{Finding, Severity, found};
-use crate::dns_update::status::{Failure, Unpublished, ZoneStatus};
+use crate::dns_update::status::{Cause, Failure, Unpublished, ZoneStatus};
 
 const CHECK: &str = "dns-updates";
 
@@ -18,7 +18,8 @@ pub fn findings(status: &ZoneStatus) -> Vec<Finding> {
         None => {}
     }
     findings.extend(status.conflicts.iter().take(MANY).map(conflict));
-    findings.extend(status.refused.iter().take(MANY).map(refused));
+    let refusals = status.refused.iter().take(MANY);
+    findings.extend(refusals.map(|names| refused(&status.server, names)));
     findings.extend(status.without_zone.iter().take(MANY).map(without_zone));
     let untransferred = status.without_transfer.iter().take(MANY);
     findings.extend(untransferred.map(|apex| without_transfer(apex)));
@@ -31,12 +32,16 @@ pub fn findings(status: &ZoneStatus) -> Vec<Finding> {
 
 fn failed(status: &ZoneStatus, failure: &Failure) -> Finding {
     let Failure { server, why, .. } = failure;
-    let (what, next) = match failure.is_about_key {
-        true => (
+    let (what, next) = match failure.cause {
+        Cause::NoUpdates => (
+            "takes no updates",
+            "if it is a secondary, start the primary; otherwise allow the key to update the zone, or correct `update_servers`",
+        ),
+        Cause::Key => (
             "does not accept the key",
             "compare `tsig_key`, `tsig_algorithm` and `tsig_secret` with the server's key, and the clocks of both hosts",
         ),
-        false => (
+        Cause::Connection => (
             "cannot be reached",
             "start the server, let all nodes reach it by TCP, or correct `update_servers`",
         ),
@@ -80,17 +85,17 @@ fn conflict(names: &Unpublished) -> Finding {
             listed(names)
         ),
         "Muster leaves those alone, so the site's DNS server answers differently from the nodes",
-        "delete the records on the server if they are outdated, with their DHCID records; or rename the hosts",
+        "delete the records on the server if they are outdated, with their DHCID records and `_muster` markers; or rename the hosts",
     )
 }
 
-fn refused(names: &Unpublished) -> Finding {
+fn refused(server: &str, names: &Unpublished) -> Finding {
     let code = names.code.as_deref().unwrap_or_default();
     found(
         Severity::Warning,
         CHECK,
         format!(
-            "the DNS server answers {code} to updates of {} for {}",
+            "DNS server {server} answers {code} to updates of {} for {}",
             names.domain,
             listed(names)
         ),
@@ -125,7 +130,7 @@ fn without_transfer(apex: &str) -> Finding {
         Severity::Warning,
         CHECK,
         format!("the DNS server does not transfer {apex} to Muster"),
-        "updates work, but a new leader cannot find the records of names that ended before it took over, so those stay",
+        "updates work, but the records of names that ended during a pause or before a change of the leader stay, also after `publish: withdraw`",
         "allow the key to transfer the zone; in BIND: `allow-transfer { key NAME; };`",
     )
 }

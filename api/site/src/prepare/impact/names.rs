@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 
 use muster_input::options;
-use muster_storage::model::{Class, NextServer, Object, ObjectKind, Settings, Zone};
+use muster_storage::model::{Class, NextServer, Object, ObjectKind, PublishMode, Settings, Zone};
 
 use super::super::dhcp;
 use super::{Site, some_of, subnet6_asks_nodes};
@@ -36,7 +36,19 @@ pub(super) fn of_zone(site: &Site<'_>, key: &str) -> Option<String> {
     if let Some(subnets) = subnets_where(site, is_dropped) {
         lost.push(format!("the hosts in {subnets}"));
     }
-    (!lost.is_empty()).then(|| format!("{} no longer resolve", lost.join(" and ")))
+    let lost = (!lost.is_empty()).then(|| format!("{} no longer resolve", lost.join(" and ")));
+    let has_published =
+        !old.update_servers.is_empty() && old.publish != Some(PublishMode::Withdraw);
+    if new.is_some() || !has_published {
+        return lost;
+    }
+    let at_nodes = lost
+        .map(|lost| format!("{lost} at the nodes; "))
+        .unwrap_or_default();
+    Some(format!(
+        "{at_nodes}its published records stay on {}; to remove them, first set `publish: withdraw`",
+        old.update_servers.join(", ")
+    ))
 }
 
 pub(super) fn of_settings(site: &Site<'_>, key: &str) -> Vec<String> {
