@@ -277,12 +277,13 @@ impl Subnet {
                 None
             }
         };
-        let overlapping = pools.iter().enumerate().filter_map(|(index, pool)| {
-            let overlaps =
-                |other: &&&Pool| pool.contains(other.first) || other.contains(pool.first);
-            let other = pools.iter().skip(index + 1).find(overlaps)?;
-            Some(format!("{pool} overlaps {other}"))
-        });
+        // If any two pools overlap, so do two neighbours in this order.
+        let mut sorted = pools.clone();
+        sorted.sort_by_key(|pool| pool.first);
+        let neighbours = sorted.iter().zip(sorted.iter().skip(1));
+        let overlapping = neighbours
+            .filter(|(pool, next)| pool.contains(next.first))
+            .map(|(pool, next)| format!("{pool} overlaps {next}"));
         let problems = pools.iter().filter_map(alone).chain(overlapping);
         problems.map(|problem| invalid("pools", &problem)).collect()
     }
