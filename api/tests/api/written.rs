@@ -240,8 +240,8 @@ async fn what_is_clear_is_read_and_the_rest_is_shown() {
 
 #[tokio::test]
 async fn all_that_others_have_is_listed() {
-    for cluster in [Cluster::solo().await, Cluster::solo_at(2).await] {
-        let api = Api::on(cluster);
+    for schema in [2, 7, muster_storage::schema::CURRENT] {
+        let api = Api::on(Cluster::solo_at(schema).await);
         let machine = |name: &str, macs: &[u8]| {
             let macs = macs.iter().map(|mac| format!("52:54:00:00:00:{mac:02}"));
             json!({"kind": "machine", "name": name, "macs": macs.collect::<Vec<_>>()})
@@ -300,7 +300,8 @@ async fn all_that_others_have_is_listed() {
             (5, "revision"),
             (5, ""),
         ];
-        if api.cluster.read(muster_storage::State::schema) >= 3 {
+        // From schema 8, an apply stores the reservation of a router's address, and warns.
+        if schema == 7 {
             expected.push((7, "address"));
         }
         assert_eq!(told, expected, "{refused}");
