@@ -199,9 +199,10 @@ fn detail(step: &Step) -> Cow<'_, str> {
         Step::Offered { address } | Step::Bound { address } | Step::ExternallyBound { address } => {
             address.to_string().into()
         }
-        Step::Offered6 { address } | Step::Bound6 { address } | Step::OsBound6 { address } => {
-            address.to_string().into()
-        }
+        Step::Offered6 { address }
+        | Step::Bound6 { address }
+        | Step::OsBound6 { address }
+        | Step::Used6 { address } => address.to_string().into(),
         Step::Loader { name } => name.into(),
         Step::Script { boots, .. } => boots.into(),
         Step::Kernel { path } | Step::Initrd { path } | Step::File { path } => path.into(),

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::net::Ipv6Addr;
+use std::ops::RangeInclusive;
 
 use muster_model::{Subnet6, is_host_name};
 
@@ -26,14 +27,20 @@ const NTP_ADDRESS: u16 = 1;
 const NTP_GROUP: u16 = 2;
 const NTP_NAME: u16 = 3;
 
+/// The seconds that clients accept in the options 82 and 83 (RFC 8415 §21.24, §21.25).
+const RETRY_SECS: RangeInclusive<u32> = 60..=86_400;
+
 /// How an option's value is written and sent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Type {
     Addresses,
+    Domain,
     Domains,
     /// One name. Without a dot it is a partial one (RFC 4704 §4.2).
     HostName,
     TimeServers,
+    /// The longest time between the retries of a client.
+    RetrySeconds,
     Text,
     /// Texts, each after its length.
     Texts,
@@ -41,7 +48,7 @@ enum Type {
 }
 
 /// The options that have a type, with the names that ISC dhcpd, Kea and dnsmasq use.
-const KNOWN: [(u16, Type, &[&str]); 18] = [
+const KNOWN: [(u16, Type, &[&str]); 21] = [
     (17, Type::Bytes, &["vendor-opts"]),
     (21, Type::Domains, &["sip-servers-names", "sip-server-dns"]),
     (
@@ -66,6 +73,9 @@ const KNOWN: [(u16, Type, &[&str]); 18] = [
     (56, Type::TimeServers, &["ntp-server", "ntp-servers"]),
     (59, Type::Text, &["bootfile-url"]),
     (60, Type::Texts, &["bootfile-param"]),
+    (64, Type::Domain, &["aftr-name"]),
+    (82, Type::RetrySeconds, &["solmax-rt"]),
+    (83, Type::RetrySeconds, &["inf-max-rt"]),
     (103, Type::Text, &["v6-captive-portal"]),
     (136, Type::Texts, &["v6-sztp-redirect"]),
 ];
@@ -94,6 +104,11 @@ pub enum BadOption6 {
         /// What would be right.
         wanted: &'static str,
     },
+    /// A number for an option without a type.
+    #[error(
+        "DHCPv6 option {0} has no known type, so the size of a number is unknown; write its bytes in quotes, as in \"0x00000e10\" for 3600 in four bytes"
+    )]
+    UntypedNumber(u16),
     /// Another key means the same option.
     #[error("`{other}` is DHCPv6 option {code} too; keep one of them")]
     Twice {
@@ -169,6 +184,10 @@ pub fn encode(code: u16, text: &str) -> Result<Vec<u8>, BadOption6> {
             "an even number of hexadecimal digits",
         ),
         (Some(Type::Addresses), _) => (list(text, address), "a list of IPv6 addresses"),
+        (Some(Type::Domain), _) => (domain(text), "a domain name"),
+        (Some(Type::RetrySeconds), _) => {
+            (retry_seconds(text), "a number of seconds from 60 to 86400")
+        }
         (Some(Type::Domains), _) => (list(text, domain), "a list of domain names"),
         (Some(Type::TimeServers), _) => (
             list(text, time_server),
@@ -183,6 +202,7 @@ pub fn encode(code: u16, text: &str) -> Result<Vec<u8>, BadOption6> {
             "a sequence of bytes, as in 0x01040a or 01:04:0a",
         ),
         (Some(Type::Text), _) => return Ok(as_text()),
+        (None, _) if text.parse::<i128>().is_ok() => return Err(BadOption6::UntypedNumber(code)),
         (None, _) => return Ok(octets(text, &[':']).unwrap_or_else(as_text)),
     };
     bytes.ok_or_else(|| BadOption6::Value {
@@ -203,6 +223,11 @@ fn list(text: &str, encode_item: impl Fn(&str) -> Option<Vec<u8>>) -> Option<Vec
 
 fn address(text: &str) -> Option<Vec<u8>> {
     Some(text.parse::<Ipv6Addr>().ok()?.octets().to_vec())
+}
+
+fn retry_seconds(text: &str) -> Option<Vec<u8>> {
+    let secs = text.parse().ok().filter(|secs| RETRY_SECS.contains(secs))?;
+    Some(secs.to_be_bytes().to_vec())
 }
 
 /// A domain as DNS encodes it, without compression (RFC 8415 §10).

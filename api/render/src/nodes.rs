@@ -1,10 +1,10 @@
 //! The nodes as machines see them, and the addresses at which they reach them.
 
-use std::net::{IpAddr, SocketAddr};
+use std::net::{IpAddr, Ipv6Addr, SocketAddr};
 
 use muster_raft::Cluster;
 use muster_storage::State;
-use muster_storage::model::{Machine, Member};
+use muster_storage::model::{Machine, Member, Step};
 use muster_storage::state::AddressSource;
 
 /// A node as a template and a machine see it.
@@ -28,10 +28,23 @@ impl NodeView {
         }
     }
 
-    /// The node as a machine sees it that has only IPv6. For any other machine it stays as it is.
+    /// The node as the OS of a machine sees it that has only IPv6. For any other machine it stays as it is.
     #[must_use]
     pub fn seen_by(&self, state: &State, machine: &Machine) -> Self {
-        let ipv6 = state.addresses6_of(machine).first().copied();
+        self.seen_from(
+            state,
+            machine,
+            state.addresses6_of(machine).first().copied(),
+        )
+    }
+
+    /// The same for the firmware and the installer of a machine.
+    #[must_use]
+    pub fn seen_at_boot(&self, state: &State, machine: &Machine) -> Self {
+        self.seen_from(state, machine, boot_address6(state, machine))
+    }
+
+    fn seen_from(&self, state: &State, machine: &Machine, ipv6: Option<Ipv6Addr>) -> Self {
         let ipv6 = ipv6.filter(|_| {
             let addresses = state.machine_addresses(machine, state.time());
             // A static address may be in a network that has no node.
@@ -90,6 +103,25 @@ pub fn nodes_for(cluster: &Cluster, client: Option<IpAddr>) -> (NodeView, Vec<No
         boot_port: 0,
     });
     (this, views)
+}
+
+/// The IPv6 address with which a machine boots, even if no OS has confirmed it. None if its last boot had IPv4.
+pub fn boot_address6(state: &State, machine: &Machine) -> Option<Ipv6Addr> {
+    let facts = state
+        .timeline(machine.uuid)
+        .map_or(&[][..], |timeline| &timeline.facts);
+    let last_ipv4 = facts
+        .iter()
+        .rposition(|fact| matches!(fact.step, Step::Bound { .. } | Step::ProxyOffered));
+    // iPXE takes addresses of both families before its script, so only one after that belongs to a later boot.
+    let has_moved_on = |position: usize| {
+        let steps = facts.iter().skip(position).map(|fact| &fact.step);
+        steps
+            .skip_while(|step| !matches!(step, Step::Script { .. }))
+            .any(|step| matches!(step, Step::Bound6 { .. }))
+    };
+    let address = state.taken_addresses6(machine).first().copied();
+    address.filter(|_| last_ipv4.is_none_or(has_moved_on))
 }
 
 /// Moves the nodes that do not answer the probes of their peers to the end. They stay in the list, because a firewall may

@@ -28,7 +28,7 @@ pub mod trial;
 mod variables;
 mod worker;
 
-pub use crate::nodes::{NodeView, nodes_for, put_unreachable_last};
+pub use crate::nodes::{NodeView, boot_address6, nodes_for, put_unreachable_last};
 pub use compile::{Compiled, Problem, Sources, compile};
 pub use context::RenderContext;
 pub use option_token::options_with_token;

@@ -262,9 +262,10 @@ pub fn fact(state: &State, fact: &Fact) -> BootStep {
         Step::Offered { address } | Step::Bound { address } => {
             shown.address = Some(address.to_string())
         }
-        Step::Offered6 { address } | Step::Bound6 { address } | Step::OsBound6 { address } => {
-            shown.address6 = Some(address.to_string())
-        }
+        Step::Offered6 { address }
+        | Step::Bound6 { address }
+        | Step::OsBound6 { address }
+        | Step::Used6 { address } => shown.address6 = Some(address.to_string()),
         Step::ProxyOffered => shown.proxy = Some(true),
         Step::ExternallyBound { address } => {
             shown.address = Some(address.to_string());

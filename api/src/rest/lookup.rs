@@ -215,7 +215,7 @@ pub fn card(rights: &Rights, state: &State, key: &str) -> Result<Mac, Problem> {
         let leases = state.leases_on_cards(machine);
         card_of(leases.max_by_key(|lease| lease.bound_at)?)
     };
-    let last6 = || Mac::in_address(*state.addresses6_of(machine).first()?);
+    let last6 = || Mac::in_address(*state.taken_addresses6(machine).first()?);
     let card = named.filter(own).or_else(|| last().filter(own));
     card.or_else(last6)
         .or_else(|| machine.macs.first().copied())

@@ -4,7 +4,7 @@ use std::net::Ipv6Addr;
 
 use muster_storage::Command;
 use muster_storage::command::DiscoveryCommand;
-use muster_storage::model::{DiscoveryReport, Hardware, Seen, Sha256, Step};
+use muster_storage::model::{DiscoveryReport, Hardware, Revision, Seen, Sha256, Step};
 use serde_json::{Value, json};
 
 use crate::common::Api;
@@ -35,15 +35,24 @@ async fn site() -> Api {
         ("m1", Step::Bound6 { address: first }),
         ("m2", Step::OsBound6 { address: second }),
     ] {
-        let seen = vec![Seen {
-            machine: api.cluster.read(|state| state.machine(name).unwrap().uuid),
-            at: api.cluster.now(),
-            step,
-        }];
-        let node = api.cluster.node_id();
-        api.propose(Command::Saw { node, seen }).await;
+        saw(&api, name, step).await;
     }
     api
+}
+
+async fn saw(api: &Api, name: &str, step: Step) {
+    let seen = vec![Seen {
+        machine: api.cluster.read(|state| state.machine(name).unwrap().uuid),
+        at: api.cluster.now(),
+        step,
+    }];
+    let node = api.cluster.node_id();
+    api.propose(Command::Saw { node, seen }).await;
+}
+
+fn bound4() -> Step {
+    let address = [10, 77, 0, 101].into();
+    Step::Bound { address }
 }
 
 async fn give_the_node_an_address(api: &Api) {
@@ -355,6 +364,54 @@ async fn a_prune_keeps_machines_with_addresses_and_their_subnet() {
 }
 
 #[tokio::test]
+async fn a_prune_keeps_what_only_firmware_has_used() {
+    let api = site().await;
+    let address = "2001:db8:78:0:5054:ff:fe00:3".parse().unwrap();
+    saw(&api, "m3", bound4()).await;
+    saw(&api, "m3", Step::Bound6 { address }).await;
+    assert_eq!(api.names("addresses6").await, "m1 m2");
+    let objects = json!([machine(2)]);
+    api.post("/api/v1/sets/default/apply?prune=true", &objects)
+        .await
+        .expect(200);
+    for path in ["subnets6/other", "machines/m3"] {
+        read(&api, path).await;
+    }
+}
+
+#[tokio::test]
+async fn a_preview_has_the_family_of_the_last_boot_before_an_os_confirms_the_address() {
+    let api = site().await;
+    give_the_node_an_address(&api).await;
+    let contents = "{% if ipv6 is defined %}{{ ipv6.address }}{% else %}IPv4{% endif %}";
+    let template = json!({"kind": "template", "name": "t", "contents": contents});
+    api.apply(&json!([template])).await.expect(200);
+    let preview = async || {
+        api.get("/api/v1/machines/m1/render?template=t")
+            .await
+            .expect(200)
+            .text
+    };
+    let bound6 = Step::Bound6 {
+        address: address(1).parse().unwrap(),
+    };
+    let script = Step::Script {
+        boots: "local".into(),
+        revision: Revision::new(1, 0),
+        attempt: None,
+        why: String::new(),
+    };
+    for step in [bound4(), bound6.clone(), script] {
+        saw(&api, "m1", step).await;
+    }
+    assert_eq!(preview().await.trim(), "IPv4");
+
+    saw(&api, "m1", bound6).await;
+    assert_eq!(api.names("addresses6").await, "m2");
+    assert_eq!(preview().await.trim(), address(1));
+}
+
+#[tokio::test]
 async fn a_network_of_the_wrong_family_or_of_another_subnet_is_explained() {
     let api = site().await;
     for (kind, cidr, advice) in [
@@ -397,6 +454,13 @@ async fn options_and_relay_interfaces_are_checked() {
             "is not a DHCPv6 option",
         ),
         (json!({"options": {"2": "a"}}), "is set by the server"),
+        (json!({"options": {"82": 5}}), "seconds from 60 to 86400"),
+        (
+            json!({"options": {"64": "a.b, c.d"}}),
+            "is not a domain name",
+        ),
+        (json!({"options": {"239": 3600}}), "has no known type"),
+        (json!({"options": {"32": 3600}}), "is set by the server"),
         (json!({"options": {"23": "2001:db8::1"}}), "`dns_servers`"),
         (
             json!({"options": {"ntp-server": "10.77.0.1"}}),

@@ -174,7 +174,7 @@ impl Recorder {
                 .cluster
                 .read(|state| state.is_unconfirmed6(machine, address))
         {
-            self.note(machine, Step::OsBound6 { address }, client.visit);
+            self.note(machine, Step::Used6 { address }, client.visit);
         }
     }
 
@@ -370,9 +370,8 @@ impl Waiting {
                     ..
                 },
             ) => boots == now && why == reason,
-            (_, step) if step.is_dhcp_answer() || matches!(step, Step::OsBound6 { .. }) => {
-                last == step
-            }
+            (_, step @ (Step::OsBound6 { .. } | Step::Used6 { .. })) => last == step,
+            (_, step) if step.is_dhcp_answer() => last == step,
             _ => false,
         };
         same && seen.at.0 < at.0.saturating_add(SAME_MILLIS)

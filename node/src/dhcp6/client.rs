@@ -6,7 +6,7 @@ use muster_storage::State;
 use muster_storage::model::{Mac, Platform, RelayInterface, Subnet6, TextOctets};
 use sha2::{Digest as _, Sha256};
 
-use super::message::{Options, Packet, classes, code};
+use super::message::{Options, Packet, Relay, classes, code};
 use crate::dhcp::firmware;
 use crate::dhcp::request::Firmware;
 
@@ -35,25 +35,28 @@ pub enum Link<'a> {
     Unlisted(RelayInterface),
 }
 
-/// The link that the innermost relay names, of those that name one (RFC 8415 §13.1).
+/// The link that the innermost relay names, of those that have a link address (RFC 8415 §13.1). The interface IDs of the
+/// others count only if none has one, because those of lightweight relays are the ports of any switch.
 pub fn link<'a>(state: &'a State, packet: &Packet) -> Link<'a> {
-    for relay in packet.relays.iter().rev() {
-        let link_address = Some(relay.link_address).filter(|address| !address.is_unspecified());
-        if let Some(address) = link_address.filter(|address| !address.is_unicast_link_local()) {
-            return Link::Addressed(address);
-        }
-        let interface_id = relay.options.get(code::INTERFACE_ID);
-        let interface = RelayInterface {
-            interface_id: interface_id.map(|id| TextOctets(id.to_vec())),
-            link_address,
-        };
-        match state.subnet6_behind(&interface) {
-            Some(subnet) => return Link::Listed(subnet),
-            None if link_address.is_some() => return Link::Unlisted(interface),
-            None => {}
-        }
+    let interfaces = || packet.relays.iter().rev().map(interface_of);
+    let Some(interface) = interfaces().find(|interface| interface.link_address.is_some()) else {
+        let listed = interfaces().find_map(|interface| state.subnet6_behind(&interface));
+        return listed.map_or(Link::Own, Link::Listed);
+    };
+    match interface.link_address {
+        Some(address) if !address.is_unicast_link_local() => Link::Addressed(address),
+        _ => state
+            .subnet6_behind(&interface)
+            .map_or(Link::Unlisted(interface), Link::Listed),
     }
-    Link::Own
+}
+
+fn interface_of(relay: &Relay) -> RelayInterface {
+    let interface_id = relay.options.get(code::INTERFACE_ID);
+    RelayInterface {
+        interface_id: interface_id.map(|id| TextOctets(id.to_vec())),
+        link_address: Some(relay.link_address).filter(|address| !address.is_unspecified()),
+    }
 }
 
 /// The subnet of the client, if it is served.

@@ -317,7 +317,7 @@ impl Service {
             .subnet_options
             .add_to(&mut answer.reply.message.options, rendered);
         if !problems.is_empty() && self.lacking_options.note(address) {
-            tracing::warn!(%address, ?problems, "a DHCPv6 reply lacks options of its subnet6");
+            tracing::warn!(%address, error = ?problems, "a DHCPv6 reply lacks options of its subnet6");
         }
         if let Err(error) = request.send(&answer.reply) {
             tracing::debug!(address = %request.datagram.source, %error, "cannot send a DHCPv6 reply");

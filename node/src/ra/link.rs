@@ -124,8 +124,8 @@ impl Link {
     fn solicit(&mut self, now: Instant) {
         let solicitation = [ROUTER_SOLICITATION, 0, 0, 0, 0, 0, 0, 0];
         if self.as_host.send(&solicitation, ALL_ROUTERS).is_ok() {
-            self.routers.lock().solicited(now);
             self.own_addresses = addresses_of(&self.settings.interface);
+            self.routers.lock().solicited(now, &self.own_addresses);
         }
     }
 

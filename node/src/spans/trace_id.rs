@@ -70,6 +70,7 @@ fn part(step: &Step) -> Part {
         | Step::Install { .. }
         | Step::ExternallyBound { .. }
         | Step::OsBound6 { .. }
+        | Step::Used6 { .. }
         | Step::Stalled => Part::Any,
     }
 }

@@ -251,7 +251,7 @@ impl RenderContext<'_> {
         match self.client.map(|client| client.to_canonical()) {
             Some(IpAddr::V6(address)) => state.served_subnet6(address).map(|_| address),
             None if self.node.address.is_ipv6() => {
-                state.addresses6_of(self.machine?).first().copied()
+                state.taken_addresses6(self.machine?).first().copied()
             }
             Some(IpAddr::V4(_)) | None => None,
         }

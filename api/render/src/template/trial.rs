@@ -271,7 +271,7 @@ impl<'a> Overlay<'a> {
         nodes: &[NodeView],
         keyring: Option<&Keyring>,
     ) -> Option<Case> {
-        let seen = |node: &NodeView| node.seen_by(self.state, machine);
+        let seen = |node: &NodeView| node.seen_at_boot(self.state, machine);
         let (node, nodes): (_, Vec<_>) = (seen(node), nodes.iter().map(seen).collect());
         let mut case = self.texts(machine, &node, &nodes, keyring)?;
         case.inspects = true;

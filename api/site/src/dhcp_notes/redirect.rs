@@ -8,6 +8,7 @@ use std::net::Ipv4Addr;
 
 use muster_input::options;
 use muster_input::options::boot::{BOOT_FILE, BootSettings, SERVER_NAME, deciding, option};
+use muster_render::template::boot_address6;
 use muster_storage::State;
 use muster_storage::access::Rights;
 use muster_storage::command::{DhcpClient, Traits};
@@ -249,7 +250,7 @@ fn links<'a>(state: &'a State, macs: &[Mac], machine: Option<&'a Machine>) -> Ve
         .iter()
         .filter_map(|mac| Some((*mac, subnet_of(last_address(*mac)?)?)))
         .collect();
-    let has_ipv6 = machine.is_some_and(|machine| !state.addresses6_of(machine).is_empty());
+    let has_ipv6 = machine.is_some_and(|machine| boot_address6(state, machine).is_some());
     if links.is_empty() && !has_ipv6 {
         let of_macs = macs.iter().filter_map(|mac| state.reserved_for_mac(*mac));
         let reserved = machine

@@ -77,7 +77,7 @@ fn of_boot(state: &State, machine: &Machine) -> Option<StatusFlag> {
         .filter(|fact| {
             !matches!(
                 fact.step,
-                Step::ExternallyBound { .. } | Step::OsBound6 { .. }
+                Step::ExternallyBound { .. } | Step::OsBound6 { .. } | Step::Used6 { .. }
             )
         })
         .max_by_key(|fact| fact.at)?;

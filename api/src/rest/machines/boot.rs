@@ -78,13 +78,7 @@ fn nodes_of(
         let machine = machine(state)?;
         let leased = state.leases_on_cards(machine).map(|lease| lease.address);
         let external = state.external_leases(machine).map(|lease| lease.address);
-        let ipv6 = || {
-            state
-                .addresses6_of(machine)
-                .first()
-                .copied()
-                .map(IpAddr::V6)
-        };
+        let ipv6 = || template::boot_address6(state, machine).map(IpAddr::V6);
         leased.chain(external).next().map(IpAddr::V4).or_else(ipv6)
     });
     template::nodes_for(&app.cluster, address)

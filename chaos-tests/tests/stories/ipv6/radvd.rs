@@ -182,6 +182,19 @@ fn nodes_give_way_to_radvd_and_take_over_when_it_stops() -> Result<()> {
 
 #[test]
 #[ignore = "needs the lab"]
+fn nodes_advertise_beside_a_sender_that_is_no_router() -> Result<()> {
+    on_dual_stack(|cluster| {
+        let sender = cluster.lab().host("thread", Some([10, 77, 0, 2].into()))?;
+        let _radvd = Radvd::start(&sender, "AdvDefaultLifetime 0; route fd11::/64 {};")?;
+        advertise(cluster)?;
+        wait_logged(cluster, STARTED, 1)?;
+        client_with_route(cluster, "m1", ipv6::NETWORK)?;
+        wait_findings(cluster, &[])
+    })
+}
+
+#[test]
+#[ignore = "needs the lab"]
 fn a_node_does_not_cancel_a_router_on_its_host_that_it_has_not_heard() -> Result<()> {
     on_dual_stack(|cluster| {
         let client = cluster.lab().host("m1", None)?;

@@ -38,7 +38,7 @@ fn a_client_gets_the_options_that_it_requests_in_their_formats() {
         &group,
         b"\0\x03\0\x07\x03ntp\x01a\0",
     ];
-    let rows: [(&str, u16, &[u8]); 8] = [
+    let rows: [(&str, u16, &[u8]); 11] = [
         (
             "ntp-server: '2001:db8:77::1, ff05::101, ntp.a'",
             56,
@@ -53,6 +53,9 @@ fn a_client_gets_the_options_that_it_requests_in_their_formats() {
         ("bootfile_param: 'a=1, b'", 60, b"\0\x03a=1\0\x01b"),
         ("new-tzdb-timezone: Europe/Oslo", 42, b"Europe/Oslo"),
         ("vendor-opts: '0x00000009'", 17, &[0, 0, 0, 9]),
+        ("'64': aftr.example", 64, b"\x04aftr\x07example\0"),
+        ("'82': '3600'", 82, &[0, 0, 0x0e, 0x10]),
+        ("inf-max-rt: '60'", 83, &[0, 0, 0, 60]),
         ("'239': text", 239, b"text"),
         ("'239': '01:0a'", 239, &[1, 10]),
     ];

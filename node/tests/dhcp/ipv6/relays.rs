@@ -172,6 +172,30 @@ fn a_relay_without_a_global_link_address_is_known_by_its_interface() {
 }
 
 #[test]
+fn the_interface_of_a_lightweight_relay_counts_only_if_no_outer_relay_names_a_link() {
+    let world = site(
+        "
+- {kind: subnet6, name: a, cidr: '2001:db8:a::/64', relay_interfaces: [{interface_id: port7}]}
+- {kind: subnet6, name: b, cidr: '2001:db8:b::/64', relay_interfaces: [{link_address: 'fe80::b'}]}
+",
+    );
+    for (outer, expected) in [
+        (FAR_LINK, Some(0x78)),
+        ("fe80::b", Some(0xb)),
+        ("fe80::c", None),
+        ("::", Some(0xa)),
+    ] {
+        let relays = vec![
+            relay(1, outer, "fe80::1", &[]),
+            relay(0, "::", LINK_LOCAL, &[(code::INTERFACE_ID, b"port7")]),
+        ];
+        let answer = through(&world, relays).ask(&world);
+        let subnet = answer.map(|answer| answer.address.segments()[2]);
+        assert_eq!(subnet, expected.ok_or(Silence::NoSubnet), "{outer}");
+    }
+}
+
+#[test]
 fn hosts_that_take_turns_at_renewing_one_address_are_reported() {
     use MessageType::{Renew, Request};
     let world = site("");

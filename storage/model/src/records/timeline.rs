@@ -167,8 +167,13 @@ pub enum Step {
         /// The address.
         address: Ipv6Addr,
     },
-    /// The OS got or used an IPv6 address that it did not have before. Since schema 7.
+    /// The OS got an IPv6 address that it did not have before. Since schema 7.
     OsBound6 {
+        /// The address.
+        address: Ipv6Addr,
+    },
+    /// The machine fetched a rendered file or reported from an IPv6 address that was not confirmed. Since schema 8.
+    Used6 {
         /// The address.
         address: Ipv6Addr,
     },
@@ -194,6 +199,7 @@ impl Step {
             Self::Bound { .. }
             | Self::Bound6 { .. }
             | Self::OsBound6 { .. }
+            | Self::Used6 { .. }
             | Self::ExternallyBound { .. } => "bound",
             Self::Loader { .. } => "loader",
             Self::Script { .. } => "script",

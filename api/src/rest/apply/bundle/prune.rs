@@ -377,7 +377,9 @@ async fn in_use(
 
 /// Renewals by DHCPv6 are not recorded, so a machine that has taken an address may still run.
 fn why_addressed6(state: &State, name: &str) -> Option<String> {
-    let address = *state.addresses6_of(state.get::<Machine>(name)?).first()?;
+    let address = *state
+        .taken_addresses6(state.get::<Machine>(name)?)
+        .first()?;
     Some(format!(
         "it may still use the address {address}; to delete it anyway, run `muster machines delete {name}`"
     ))
@@ -397,7 +399,7 @@ fn needed_subnets6(
     let new_subnets = written.iter().filter_map(Subnet6::of);
     let taken_over: BTreeSet<_> = new_subnets.map(|subnet| subnet.cidr).collect();
     for machine in state.all::<Machine>() {
-        let addresses = state.addresses6_of(machine).into_iter();
+        let addresses = state.taken_addresses6(machine).into_iter();
         let subnets = addresses.filter_map(|address| state.subnet6_with(address));
         for subnet in subnets.filter(|subnet| !taken_over.contains(&subnet.cidr)) {
             let key = (ObjectKind::Subnet6, subnet.name.clone());

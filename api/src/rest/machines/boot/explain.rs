@@ -206,7 +206,7 @@ fn explain_in(
     let lease = lease
         .map(|it| &it.object)
         .or_else(|| state.identified_lease(mac));
-    let subnet6 = || state.boot_subnet((*state.addresses6_of(plan.machine?).first()?).into());
+    let subnet6 = || state.boot_subnet(template::boot_address6(state, plan.machine?)?.into());
     let subnet = lease.and_then(|lease| state.subnet(&lease.subnet));
     let subnet = subnet.map(BootSubnet::from).or_else(subnet6);
     let loaders = state

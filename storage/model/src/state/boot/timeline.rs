@@ -402,7 +402,7 @@ fn under_way(before: Option<UnderWay>, step: &Step, now: Timestamp) -> Option<Un
         }
         Step::Install { .. } => None,
         // A running OS takes addresses too.
-        Step::ExternallyBound { .. } | Step::OsBound6 { .. } => before,
+        Step::ExternallyBound { .. } | Step::OsBound6 { .. } | Step::Used6 { .. } => before,
         Step::Stalled => before.map(|boot| UnderWay {
             stalled: true,
             ..boot

@@ -5,6 +5,7 @@ use std::net::{IpAddr, Ipv6Addr};
 use ipnet::IpNet;
 use uuid::Uuid;
 
+use crate::netplan::{DeclaredInterface, InterfaceKind};
 use crate::state::table::State;
 use crate::{Feature, Mac, Machine, Member, RelayInterface, Step, Subnet6, Timeline};
 
@@ -69,21 +70,45 @@ impl State {
         let mut addresses = self.taken_addresses6(machine);
         if let Some(timeline) = self.timeline(machine.uuid)
             && !timeline.unconfirmed6.is_empty()
-            && self.uses_ipv4(machine, timeline)
+            && (self.uses_dhcp4(machine, timeline) || self.has_static_ipv4(machine, timeline))
         {
             addresses.retain(|address| !timeline.unconfirmed6.contains(address));
         }
         addresses
     }
 
-    /// The timeline counts too, because an OS with a static address lets the lease of its firmware expire. This must not
-    /// ask `machine_addresses`, which asks for the IPv6 addresses.
-    fn uses_ipv4(&self, machine: &Machine, timeline: &Timeline) -> bool {
+    /// The timeline counts too, because an OS with a static address lets the lease of its firmware expire.
+    fn uses_dhcp4(&self, machine: &Machine, timeline: &Timeline) -> bool {
         let mut steps = timeline.facts.iter().map(|fact| &fact.step);
         steps.any(|step| matches!(step, Step::Bound { .. } | Step::ProxyOffered))
             || self.leases_on_cards(machine).next().is_some()
             || self.kept_for(machine).next().is_some()
             || self.external_leases(machine).next().is_some()
+    }
+
+    /// Whether the param `network` has an IPv4 address with the default route, or on a NIC whose firmware took an IPv6
+    /// address. Any other may be in a storage network, beside a main network that has only IPv6.
+    ///
+    /// This must not ask `machine_addresses`, which asks for the IPv6 addresses.
+    fn has_static_ipv4(&self, machine: &Machine, timeline: &Timeline) -> bool {
+        let Some((_, network)) = self.network_of(machine) else {
+            return false;
+        };
+        let has_booted = |nic: &DeclaredInterface| {
+            let addresses = timeline.unconfirmed6.iter();
+            let mut macs = addresses.filter_map(|address| Mac::in_address(*address));
+            macs.any(|mac| nic.matched_mac == Some(mac))
+        };
+        let is_on_boot_link = |interface: &DeclaredInterface| {
+            interface.kind != InterfaceKind::Vlan
+                && network.nics_below(interface).into_iter().any(has_booted)
+        };
+        network.interfaces.values().any(|interface| {
+            let mut addresses = interface.addresses.iter().map(IpNet::addr);
+            addresses.find(IpAddr::is_ipv4).is_some_and(|address| {
+                interface.has_default_route_for(address) || is_on_boot_link(interface)
+            })
+        })
     }
 
     /// The addresses that the firmware or the OS of a machine has taken by DHCPv6, the one of its last boot first. Before the
@@ -113,11 +138,11 @@ impl State {
             .is_some_and(|timeline| timeline.unconfirmed6.contains(&address))
     }
 
-    /// Whether the timeline of a machine does not know yet that its OS has an address, and has room for it.
+    /// Whether the timeline of a machine learns something if its OS takes an address, and has room for it.
     pub fn is_new_address6(&self, machine: &Machine, address: Ipv6Addr) -> bool {
         let timeline = self.timeline(machine.uuid);
         let noted = timeline.map_or(&[][..], |timeline| &timeline.addresses6);
-        self.is_unconfirmed6(machine.uuid, address)
+        self.is_unconfirmed6(machine.uuid, address) && !timeline.is_some_and(is_installing)
             || !noted.contains(&address) && self.taken_addresses6(machine).len() < ADDRESSES_MAX
     }
 
@@ -187,16 +212,28 @@ impl State {
     }
 }
 
+fn is_installing(timeline: &Timeline) -> bool {
+    let boot = timeline.under_way.as_ref();
+    boot.is_some_and(|boot| boot.attempt.is_some())
+}
+
 /// Only an install takes a confirmation back, and no later boot: Debian keeps the address of its installer, and never asks
 /// for it again.
+///
+/// An installer that runs over IPv4 may obey the flag M as iPXE does, and install an OS that does not. So its request
+/// confirms nothing. One that runs over IPv6 uses the address for its files.
 fn note_confirmation(timeline: &mut Timeline, step: &Step) {
-    let boot = timeline.under_way.as_ref();
-    let is_installing = boot.is_some_and(|boot| boot.attempt.is_some());
+    let is_installing = is_installing(timeline);
     match step {
-        Step::Bound6 { address } if !timeline.addresses6.contains(address) => {
+        Step::OsBound6 { address } if !is_installing => {
+            timeline.unconfirmed6.retain(|noted| noted != address);
+        }
+        Step::Used6 { address } => timeline.unconfirmed6.retain(|noted| noted != address),
+        Step::Bound6 { address } | Step::OsBound6 { address }
+            if !timeline.addresses6.contains(address) =>
+        {
             timeline.unconfirmed6.push(*address);
         }
-        Step::OsBound6 { address } => timeline.unconfirmed6.retain(|noted| noted != address),
         Step::Kernel { .. } if is_installing => {
             timeline.unconfirmed6.clone_from(&timeline.addresses6);
         }
