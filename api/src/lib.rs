@@ -52,6 +52,21 @@ pub struct App {
 pub type Shared = Arc<App>;
 
 impl App {
+    /// Refuses what a witness cannot do, so that a client goes on to another node.
+    pub(crate) fn refuse_on_witness(&self, what: &str) -> Result<(), Problem> {
+        if !self.cluster.is_witness() {
+            return Ok(());
+        }
+        let name = self.cluster.node_name();
+        let detail = format!("node `{name}` is a witness, which {what}; ask another node");
+        Err(Problem::new(Code::Unavailable, detail))
+    }
+
+    /// A witness is at another place, and would report a BMC that works as unreachable.
+    pub(crate) fn check_may_call_bmcs(&self) -> Result<(), Problem> {
+        self.refuse_on_witness("calls no BMCs")
+    }
+
     /// The application on `cluster`, beside the services of `node`; `stopping` is cancelled when
     /// the node stops.
     pub fn new(cluster: Cluster, node: impl node::Node, stopping: CancellationToken) -> Shared {

@@ -11,7 +11,8 @@ const FOLDER: &str = "uploads/";
 
 /// Uploads a file through some node, as the API does. It may fail.
 pub async fn upload(world: &World) {
-    let Some(Life { cluster, dead }) = world.any_life() else {
+    let Some(Life { cluster, dead }) = world.any_life().filter(|life| !life.cluster.is_witness())
+    else {
         return;
     };
     let path = format!("{FOLDER}{}", world.oracle.now().as_micros());
@@ -23,7 +24,7 @@ pub async fn upload(world: &World) {
             .write(path.repeat(size / path.len()).as_bytes())
             .ok()?;
         let (sha256, size) = writer.finish(None).ok()?;
-        cluster.spread(sha256, size).await.ok()?;
+        cluster.spread_artifact(sha256, size, false).await.ok()?;
         let artifact = Artifact {
             path,
             sha256,
@@ -51,13 +52,18 @@ pub async fn upload(world: &World) {
     }
 }
 
-/// Every committed upload must be on the disk of a member.
+/// Every committed upload must be on the disk of a server, and none on that of a witness.
 pub fn check_none_is_lost(world: &World) {
     let committed: Vec<Artifact> = world
         .oracle
         .with_state(|state| state.all().cloned().collect());
     for artifact in committed {
-        if artifact.path.starts_with(FOLDER) && !world.has_file(&artifact.sha256) {
+        if world.has_file(&artifact.sha256, true) {
+            world
+                .oracle
+                .violated(format!("a witness has the artifact {}", artifact.path));
+        }
+        if artifact.path.starts_with(FOLDER) && !world.has_file(&artifact.sha256, false) {
             world
                 .oracle
                 .violated(format!("no member has the artifact {}", artifact.path));

@@ -42,7 +42,7 @@ fn outage(
     on_virtual_time(1, async move || {
         let site = Site {
             slowest,
-            is_mixed: false,
+            ..Site::default()
         };
         let world = World::new(Arc::new(Chance::new(1)), Oracle::new(false), mutant, site);
         form_cluster(&world, 3, vec![work::subnet()]).await?;

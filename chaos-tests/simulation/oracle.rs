@@ -480,7 +480,7 @@ impl Inner {
     ) -> Option<String> {
         let address = lease.address;
         let over = |holder: &Holder| at >= holder.until.saturating_add(MARGIN);
-        let members: Vec<u64> = self.state.members().map(|member| member.id.0).collect();
+        let members: Vec<u64> = self.state.servers().map(|member| member.id.0).collect();
         let holder = self.holders.get_mut(&address);
         match (lease.state, holder) {
             (LeaseState::Bound, Some(holder)) if holder.client == lease.client => {

@@ -74,7 +74,7 @@ pub fn start_clients(world: &Arc<World>) {
 
 /// The lease time, if the client gets the address.
 async fn ask(world: &World, host: u64) -> Option<u32> {
-    let life = world.any_life()?;
+    let life = world.any_life().filter(|life| !life.cluster.is_witness())?;
     let (cluster, client) = (&life.cluster, dhcp_client(host));
     if cluster.may_serve_reservations_alone() {
         let secs = cluster.read(|state| state.lease_without_quorum(&client, ADDRESS))?;

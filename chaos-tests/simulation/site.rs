@@ -29,13 +29,19 @@ pub struct Site {
     pub slowest: Latency,
     /// Whether some nodes are faster.
     pub is_mixed: bool,
+    /// Whether one node is a witness, and the others are in two rooms.
+    pub has_witness: bool,
 }
 
 impl Site {
-    /// Every third seed has slow disks, slow links, or some of both.
+    /// Every third seed has slow disks, slow links, or some of both. Every fifth has a witness.
     pub fn draw(seed: u64, chance: &Chance) -> Self {
+        let has_witness = matches!(seed % 10, 7 | 9);
         if !seed.is_multiple_of(3) {
-            return Self::default();
+            return Self {
+                has_witness,
+                ..Self::default()
+            };
         }
         let (sync, round_trip) = match chance.range(0..3) {
             0 => (100..501, 0..5),
@@ -48,6 +54,7 @@ impl Site {
                 round_trip: chance.millis(round_trip),
             },
             is_mixed: true,
+            has_witness,
         }
     }
 

@@ -195,7 +195,7 @@ impl Work {
             let Some(life) = self.world.life(node) else {
                 continue;
             };
-            if chance.once_in(2) {
+            if chance.once_in(2) || life.cluster.is_witness() {
                 self.object(client, node, &life).await;
             } else {
                 let host = client as u64 * 8 + chance.range(0..4);

@@ -44,6 +44,8 @@ struct Node {
     lives: u64,
     life: Option<Life>,
     was_rolled_back: bool,
+    is_witness: bool,
+    room: Option<String>,
 }
 
 /// A copy of all that a node has stored.
@@ -84,6 +86,8 @@ fn options(scratch: &Path, node: u64, mutant: Option<Mutant>) -> Options {
         version: "simulated".into(),
         start: Start::Resume,
         timing: Timing::default(),
+        witness: false,
+        room: None,
         limits: Limits {
             snapshot_every: 150,
             keep: 60,
@@ -207,7 +211,13 @@ impl World {
         }
     }
 
-    fn add(&self, id: u64, key_pem: String, certificate_pem: String) {
+    fn add(&self, id: u64, key_pem: String, certificate_pem: String, is_witness: bool) {
+        let is_in_a = |node: &Node| node.room.as_deref() == Some("a");
+        let room = if self.lock().values().any(is_in_a) {
+            "b"
+        } else {
+            "a"
+        };
         let disk = Disk::new(id, Arc::clone(&self.oracle), self.mutant);
         self.oracle.watch(id, &disk);
         let hardware = self.site.hardware(&self.chance);
@@ -224,13 +234,20 @@ impl World {
             lives: 0,
             life: None,
             was_rolled_back: false,
+            is_witness,
+            room: (self.site.has_witness && !is_witness).then(|| room.to_owned()),
         };
         self.lock().insert(id, node);
     }
 
     /// Founds the cluster with node 1.
     pub async fn found(self: &Arc<Self>) -> Result<(), Error> {
-        self.add(1, self.new.key.pem(), self.new.certificate_pem.clone());
+        self.add(
+            1,
+            self.new.key.pem(),
+            self.new.certificate_pem.clone(),
+            false,
+        );
         self.start(1).await?;
         let options = options(self.scratch.path(), 1, None);
         let founding = founding(&self.new, self.cluster_id, String::new(), &options)?;
@@ -244,6 +261,8 @@ impl World {
     pub async fn join(self: &Arc<Self>) -> Result<u64, Error> {
         let key = NodeKey::generate()?;
         let port = u16::try_from(self.all().len()).unwrap_or(0);
+        let lacks_witness = !self.lock().values().any(|node| node.is_witness);
+        let is_witness = self.site.has_witness && lacks_witness && self.all().len() >= 2;
         let member = Member {
             id: NodeId(0),
             name: format!("joiner-{}", self.oracle.now().as_micros()),
@@ -258,6 +277,8 @@ impl World {
             identifiers: Vec::new(),
             macs: Vec::new(),
             addresses6: Vec::new(),
+            witness: is_witness,
+            room: None,
         };
         let command = Command::AddMember {
             member: Box::new(member),
@@ -271,7 +292,7 @@ impl World {
         let named = options(self.scratch.path(), id, None);
         let names = named.names(self.cluster_id, id);
         let certificate = self.new.authority.sign(&names, &key.0, Timestamp(0))?;
-        self.add(id, key.pem(), certificate.pem);
+        self.add(id, key.pem(), certificate.pem, is_witness);
         self.start(id).await?;
         self.oracle.note(format!("node {id} joins"));
         Ok(id)
@@ -366,7 +387,11 @@ impl World {
                 .ok_or_else(|| Error::Corrupt("a node's certificate".into()))?,
             mutant: self.mutant,
         };
-        let options = options(self.scratch.path(), id, self.mutant);
+        let options = Options {
+            witness: node.is_witness,
+            room: node.room.clone(),
+            ..options(self.scratch.path(), id, self.mutant)
+        };
         let blobs =
             Blobs::open(&self.scratch.path().join(format!("{id}-blobs"))).map_err(disk_failed())?;
         node.blobs = Some(blobs.clone());
@@ -380,7 +405,7 @@ impl World {
             key: NodeKey::from_pem(&node.key_pem)?,
             certificate_pem: Some(node.certificate_pem.clone()),
             ca_pem: self.new.authority.pem().to_owned(),
-            sealer: self.new.sealer.clone(),
+            sealers: self.new.sealer.clone().into(),
             bootstrap: Vec::new(),
             scratch: None,
             options,
@@ -478,10 +503,11 @@ impl World {
     }
 
     /// Whether a file is on the disk of any node, dead or alive.
-    pub fn has_file(&self, sha256: &Sha256) -> bool {
+    pub fn has_file(&self, sha256: &Sha256, on_witness: bool) -> bool {
         let nodes = self.lock();
         nodes
             .values()
+            .filter(|node| node.is_witness == on_witness)
             .filter_map(|node| node.blobs.as_ref())
             .any(|blobs| blobs.path(sha256).exists())
     }

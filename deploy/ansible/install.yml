@@ -3,6 +3,7 @@
 #   ansible-playbook -i hosts.ini install.yml -e package=./muster_0.7.0-1_amd64.deb
 #
 # Each node gets the name of its host in the inventory. A host with several addresses needs `muster_advertise`.
+# `muster_room` names its room. `muster_witness=true` makes it a witness, which must not be the first host.
 # Hosts that are members stay as they are, so run it again to add a node. For a new version, use upgrade.yml.
 - name: Install a Muster cluster
   hosts: muster
@@ -87,7 +88,7 @@
             disable_gpg_check: true
           when: is_rpm
 
-        - name: Set the name and the address of the node
+        - name: Set the name, the address and the place of the node
           ansible.builtin.lineinfile:
             path: "{{ settings_file }}"
             regexp: "^#?{{ item.name }}="
@@ -95,6 +96,8 @@
           loop:
             - {name: MUSTER_NODE_NAME, value: "{{ inventory_hostname }}"}
             - {name: MUSTER_ADVERTISE, value: "{{ muster_advertise | default('') }}"}
+            - {name: MUSTER_ROOM, value: "{{ muster_room | default('') | string }}"}
+            - {name: MUSTER_WITNESS, value: "{{ 'true' if muster_witness | default(false) | bool else '' }}"}
           when: item.value | length > 0
 
     - name: Create the cluster

@@ -104,6 +104,7 @@ suites=(
     rsyslog-gnutls
     openipmi        # ipmi_sim, the controller of a machine
     dpkg-dev        # makes the repository of the machines that run Kubernetes
+    rclone          # takes backups off a node
     ansible-core    # upgrades nodes, and reads the inventory
 )
 api=(

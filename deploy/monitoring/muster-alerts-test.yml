@@ -90,6 +90,27 @@ tests:
         eval_time: 125m
         exp_samples:
           - {labels: 'ALERTS{alertname="MusterBackupOverdue", alertstate="firing", severity="warning", cluster="s"}', value: 1}
+  - name: MusterBackupCommandFails
+    interval: 1m
+    input_series:
+      - {series: 'muster_backup_command_failing{cluster="s", instance="n1", job="muster"}', values: '1+0x10 0+0x10 1+0x60'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertname="MusterBackupCommandFails", alertstate="firing"}', eval_time: 45m, exp_samples: []}
+      - expr: 'ALERTS{alertname="MusterBackupCommandFails", alertstate="firing"}'
+        eval_time: 55m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="MusterBackupCommandFails", alertstate="firing", severity="warning", cluster="s", instance="n1", job="muster"}', value: 1}
+  - name: MusterRoomLossNotSurvived
+    interval: 1m
+    input_series:
+      - {series: 'muster_room_loss_survivable{cluster="s", instance="n1", job="muster", room="a"}', values: '0+0x120'}
+      - {series: 'muster_room_loss_survivable{cluster="s", instance="n2", job="muster", room="a"}', values: '1+0x10 0+0x110'}
+    promql_expr_test:
+      - {expr: 'ALERTS{alertname="MusterRoomLossNotSurvived", alertstate="firing"}', eval_time: 65m, exp_samples: []}
+      - expr: 'ALERTS{alertname="MusterRoomLossNotSurvived", alertstate="firing"}'
+        eval_time: 75m
+        exp_samples:
+          - {labels: 'ALERTS{alertname="MusterRoomLossNotSurvived", alertstate="firing", severity="warning", cluster="s", room="a"}', value: 1}
   - name: MusterNoLeader
     interval: 1m
     input_series:

@@ -88,6 +88,24 @@ groups:
           action: >-
             Run `muster doctor`, which says why the backups fail. Until they work, make one with `muster backup`.
 
+      - alert: MusterBackupCommandFails
+        expr: muster_backup_command_failing == 1
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "The backup command of {{ $labels.instance }} fails."
+          description: The newest backup of this node may not have left the site.
+          action: Run `muster doctor`, which has the last error of the command. Until it works, copy the backups by hand.
+
+      - alert: MusterRoomLossNotSurvived
+        expr: max by (cluster, room) (muster_room_loss_survivable) == 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "Cluster {{ $labels.cluster }} would not survive the loss of room {{ $labels.room }}."
+          description: Without this room, the site would lack a quorum, a node that serves machines, or files.
+          action: Run `muster cluster status`, which says what it would lack.
+
       - alert: MusterNoLeader
         expr: sum by (cluster) (muster_raft_is_leader) == 0
         for: 30s

@@ -273,6 +273,8 @@ fn options(dir: &Path, name: &str, start: Start) -> Options {
         version: "bench".into(),
         start,
         timing: Timing::default(),
+        witness: false,
+        room: None,
         limits: Limits::default(),
         unsafe_no_sync: false,
     }

@@ -24,6 +24,7 @@ use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::post;
 use muster_raft::Cluster;
+use muster_site::ca_rotation;
 use muster_storage::command::JobCommand;
 use muster_storage::event::Subject;
 use muster_storage::model::{self, Environment, Object, RunPhase, Sha256};
@@ -174,6 +175,7 @@ impl Agents {
             self.cluster.follow(now).gathering_leases()
         };
         let mut follow = from_now();
+        let mut authorities = self.cluster.read(ca_rotation::authorities);
         let mut looks = tokio::time::interval(Duration::from_secs(2));
         loop {
             let changes = tokio::select! {
@@ -183,6 +185,10 @@ impl Agents {
                     self.held.lock().retain(|_, it| Arc::strong_count(it) > 1);
                     self.logs.expire();
                     self.files.expire();
+                    let present = self.cluster.read(ca_rotation::authorities);
+                    if std::mem::replace(&mut authorities, present) != authorities {
+                        self.wake_all();
+                    }
                     // Without a quorum this node would not hear of new steps, so its agents must go elsewhere.
                     self.cluster.has_quorum().then(Vec::new)
                 }

@@ -4,6 +4,7 @@
 //! from the present one. So nodes with directories of their own each make one, nodes that share a directory make one
 //! together, and none depends on another.
 
+mod command;
 mod directory;
 
 use std::path::{Path, PathBuf};
@@ -18,12 +19,15 @@ use muster_storage::Timestamp;
 use muster_storage::journal::{Act, Ending};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
+use tokio::sync::Notify;
 
+use command::{BackupCommand, CommandError};
 use directory::BackupDirectory;
 
 const AGE: &str = "muster_backup_age_seconds";
 const INTERVAL: &str = "muster_backup_interval_seconds";
 const FAILURES: &str = "muster_backup_failures_total";
+const COMMAND_FAILING: &str = "muster_backup_command_failing";
 
 /// The shortest period. File names tell whole seconds.
 const EVERY_MIN: Duration = Duration::from_secs(1);
@@ -50,6 +54,10 @@ pub fn describe() {
         FAILURES,
         "Attempts of this node to make a scheduled backup that failed"
     );
+    describe_gauge!(
+        COMMAND_FAILING,
+        "1 if the last run of this node's backup command has failed, otherwise 0; absent without such a command"
+    );
 }
 
 /// The flags `--backup-*`.
@@ -60,14 +68,30 @@ pub struct Schedule {
     every: Duration,
     keep: usize,
     artifacts: bool,
+    command: Option<BackupCommand>,
 }
 
 impl Schedule {
     /// None if this node makes no scheduled backups.
     pub fn of(options: &ServeOptions) -> Result<Option<Self>, String> {
+        let line = options.backup_command.clone();
+        let command = line
+            .filter(|line| !line.trim().is_empty())
+            .map(|line| BackupCommand {
+                line,
+                timeout: options.backup_command_timeout,
+            });
         let Some(dir) = options.backup_dir.clone() else {
-            return Ok(None);
+            return match command {
+                Some(_) => {
+                    Err("--backup-command needs --backup-dir DIR (MUSTER_BACKUP_DIR)".to_owned())
+                }
+                None => Ok(None),
+            };
         };
+        if options.witness && options.backup_artifacts {
+            return Err("a witness stores no artifacts; leave out --backup-artifacts".to_owned());
+        }
         let Some(passphrase_file) = options.backup_passphrase_file.clone() else {
             return Err(
                 "--backup-dir needs --backup-passphrase-file FILE (MUSTER_BACKUP_PASSPHRASE_FILE)"
@@ -86,7 +110,12 @@ impl Schedule {
             every: options.backup_every,
             keep: options.backup_keep.get(),
             artifacts: options.backup_artifacts,
+            command,
         }))
+    }
+
+    fn directory(&self, cluster: &Cluster) -> BackupDirectory {
+        BackupDirectory::new(&self.dir, cluster.cluster_id(), cluster.node_id())
     }
 
     /// Whether the node with this rank among so many members is to make a backup now.
@@ -104,7 +133,7 @@ impl Schedule {
     }
 }
 
-/// Why there is no new backup.
+/// Why there is no new backup, or its command has not succeeded.
 #[derive(Debug, thiserror::Error)]
 enum BackupError {
     #[error("cannot use the passphrase: {0}")]
@@ -113,6 +142,8 @@ enum BackupError {
     Directory(#[from] directory::DirectoryError),
     #[error(transparent)]
     Cluster(#[from] muster_raft::Error),
+    #[error(transparent)]
+    Command(#[from] CommandError),
     #[error("the audit log cannot be written: {0}")]
     Audit(String),
     /// The cause came while the file was written or verified.
@@ -137,6 +168,9 @@ pub struct BackupFacts {
     /// The artifacts that the last backup had to leave out.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub missing: Vec<String>,
+    /// Why the last run of the backup command failed.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub command_problem: Option<String>,
 }
 
 #[derive(Default)]
@@ -145,6 +179,7 @@ struct BackupStatus {
     problem: Option<String>,
     /// The artifacts that the last backup had to leave out.
     missing: Vec<String>,
+    command_problem: Option<String>,
 }
 
 /// The scheduled backups of this node. Clones share them.
@@ -152,6 +187,8 @@ struct BackupStatus {
 pub struct Backups {
     schedule: Option<Schedule>,
     status: Arc<Mutex<BackupStatus>>,
+    /// Wakes the backup command.
+    made: Arc<Notify>,
 }
 
 impl Backups {
@@ -160,6 +197,7 @@ impl Backups {
         Self {
             schedule,
             status: Arc::default(),
+            made: Arc::default(),
         }
     }
 
@@ -173,6 +211,7 @@ impl Backups {
             age_secs: status.newest.map(|newest| now.secs_since(newest)),
             problem: status.problem.clone(),
             missing: status.missing.clone(),
+            command_problem: status.command_problem.clone(),
         })
     }
 
@@ -194,9 +233,37 @@ impl Backups {
         while !app.cluster.caught_up_once() {
             tokio::time::sleep(Duration::from_millis(100)).await;
         }
+        tokio::join!(
+            self.keep_backing_up(&app, schedule),
+            self.keep_running_command(&app.cluster, schedule)
+        );
+    }
+
+    /// Runs beside the backups, so that a command that hangs delays none of them.
+    async fn keep_running_command(&self, cluster: &Cluster, schedule: &Schedule) {
+        let Some(command) = &schedule.command else {
+            return;
+        };
+        gauge!(COMMAND_FAILING).set(0);
+        loop {
+            let result =
+                run_command_if_due(command, schedule.directory(cluster), cluster.now()).await;
+            let problem = result.err().map(|error| error.to_string());
+            gauge!(COMMAND_FAILING).set(u8::from(problem.is_some()));
+            if let Some(error) = &problem {
+                tracing::error!(error, "the backup command has failed; trying again");
+            }
+            let pause = if problem.is_some() { RETRY } else { LOOK };
+            self.status.lock().command_problem = problem;
+            let _ =
+                tokio::time::timeout(pause.min(schedule.every / 10), self.made.notified()).await;
+        }
+    }
+
+    async fn keep_backing_up(&self, app: &Shared, schedule: &Schedule) {
         let mut must_prune = false;
         loop {
-            let result = self.back_up_if_due(&app, schedule, &mut must_prune).await;
+            let result = self.back_up_if_due(app, schedule, &mut must_prune).await;
             // An attempt that has written much is not repeated at once.
             let has_written = matches!(result, Err(BackupError::Write(_)));
             let pause = if has_written { RETRY } else { LOOK };
@@ -226,8 +293,7 @@ impl Backups {
         must_prune: &mut bool,
     ) -> Result<(), BackupError> {
         let cluster = &app.cluster;
-        let directory =
-            BackupDirectory::new(&schedule.dir, cluster.cluster_id(), cluster.node_id());
+        let directory = schedule.directory(cluster);
         let now = cluster.now();
         let listed = directory.clone();
         let newest = tokio::task::spawn_blocking(move || listed.newest(now)).await??;
@@ -239,6 +305,7 @@ impl Backups {
             let missing = back_up(app, schedule, directory.clone(), passphrase, now).await?;
             self.status.lock().missing = missing;
             self.status.lock().newest = Some(now);
+            self.made.notify_one();
             *must_prune = true;
         }
         if *must_prune {
@@ -254,6 +321,22 @@ impl Backups {
         }
         Ok(())
     }
+}
+
+/// Runs the command for the newest backup, unless it has succeeded for that one.
+async fn run_command_if_due(
+    command: &BackupCommand,
+    directory: BackupDirectory,
+    now: Timestamp,
+) -> Result<(), BackupError> {
+    let listed = directory.clone();
+    let Some(file) = tokio::task::spawn_blocking(move || listed.awaiting_command(now)).await??
+    else {
+        return Ok(());
+    };
+    command.run(&file).await?;
+    tracing::info!(file = %file.display(), "the backup command has succeeded");
+    Ok(tokio::task::spawn_blocking(move || directory.note_command_done(&file)).await??)
 }
 
 /// The place of this node among the members, and their number.
@@ -329,6 +412,7 @@ mod tests {
             every: Duration::from_secs(86_400),
             keep: 7,
             artifacts: false,
+            command: None,
         };
         let day = |day: u64, minute: u64| Timestamp((day * 1440 + minute) * 60_000);
         for (newest, now, rank, expected) in [

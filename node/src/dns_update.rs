@@ -68,7 +68,7 @@ impl Publisher {
         loop {
             tokio::time::sleep(TICK).await;
             while tasks.try_join_next().is_some() {}
-            let zones = match self.cluster.is_leader() && self.cluster.has_quorum() {
+            let zones = match self.cluster.acts_for_site() {
                 true => self.cluster.read(publishing_zones),
                 false => Vec::new(),
             };

@@ -36,6 +36,14 @@ const HEALTH_STATE: Family = (
     "muster_health_state",
     "1 for the health verdict of this node, and 0 for all others, by state",
 );
+const ROOM_SURVIVABLE: Family = (
+    "muster_room_loss_survivable",
+    "1 if the site would keep its quorum, its service and its files without a room, otherwise 0, by room",
+);
+const CA_ROTATION: Family = (
+    "muster_ca_rotation_unfinished",
+    "1 while the cluster trusts both an old and a new CA, otherwise 0; the same on every node",
+);
 const SYNC_TIME: Family = (
     "muster_disk_sync_seconds",
     "How long a sync of the Raft log takes on this node: the median of the last five",
@@ -171,7 +179,9 @@ const DNS_UPDATE_NAMES: Family = (
 );
 
 /// All of them.
-const FAMILIES: [Family; 36] = [
+const FAMILIES: [Family; 38] = [
+    CA_ROTATION,
+    ROOM_SURVIVABLE,
     DNS_UPDATE_UP,
     DNS_UPDATE_DELAY,
     DNS_UPDATE_NAMES,
@@ -249,6 +259,20 @@ pub fn read(
         HealthState::ALL.map(|state| ([("state", state.name())], u64::from(state == health.state)));
     family(&mut text, HEALTH_STATE, states);
     of_latency(&mut text, cluster);
+    let is_rotating = cluster.read(State::is_rotating_ca);
+    family(
+        &mut text,
+        CA_ROTATION,
+        [([].as_slice(), u64::from(is_rotating))],
+    );
+    let rooms = cluster.rooms(None);
+    let survivable = rooms.iter().map(|room| {
+        (
+            [("room", room.name.as_str())],
+            u64::from(room.problem().is_none()),
+        )
+    });
+    family(&mut text, ROOM_SURVIVABLE, survivable);
     let mut unreachable = reachability.unreachable();
     unreachable.retain(|found| found.node == cluster.node_id());
     family(&mut text, UNREACHABLE, [([].as_slice(), unreachable.len())]);

@@ -21,7 +21,7 @@ use tokio_util::sync::CancellationToken;
 use api::Api;
 use create_or_join::create_or_join;
 use drain::{drain, step_out};
-use files::{make_data_dir, write_file};
+use files::make_data_dir;
 use node_api::NodeApi;
 pub use services::interfaces;
 use settings::Settings;
@@ -72,7 +72,7 @@ pub enum Error {
 impl Error {
     fn exit_code(&self) -> u8 {
         match self {
-            Self::Usage(_) => 2,
+            Self::Usage(_) | Self::Cluster(muster_raft::Error::Config(_)) => 2,
             Self::Telemetry(_) | Self::System { .. } | Self::Cluster(_) | Self::Service(_) => 1,
         }
     }
@@ -147,7 +147,7 @@ fn open_more_files() {
 
 async fn run(data_dir: &Path, options: &ServeOptions, log: &Log) -> Result<(), Error> {
     let address_finder = settings::prepare(data_dir, options)?;
-    let backups = Backups::new(backups::Schedule::of(options).map_err(Error::Usage)?);
+    backups::Schedule::of(options).map_err(Error::Usage)?;
     let metrics = telemetry::metrics()?;
     tokio::spawn(telemetry::keep_up(metrics.clone(), log.dropped.clone()));
     let mut stop_signal = StopSignal::new()?;
@@ -168,8 +168,12 @@ async fn run(data_dir: &Path, options: &ServeOptions, log: &Log) -> Result<(), E
         api.finish().await;
         return Ok(());
     };
-    write_file(&data_dir.join("ca.pem"), cluster.ca_pem().as_ref(), 0o644)?;
     address_finder.record(settings.advertise)?;
+    let options = &match cluster.is_witness() {
+        true => options.of_witness(),
+        false => options.clone(),
+    };
+    let backups = Backups::new(backups::Schedule::of(options).map_err(Error::Usage)?);
 
     let stopping = CancellationToken::new();
     let spans = match options.otlp_endpoint.as_deref() {
@@ -241,10 +245,10 @@ async fn run(data_dir: &Path, options: &ServeOptions, log: &Log) -> Result<(), E
         &options.effective_loader_dir(),
         recorder.clone(),
     );
-    let router = rest::router(app.clone())
-        .merge(https::router(tree))
-        .merge(agents.router())
-        .merge(api::console(&cluster));
+    let mut router = rest::router(app.clone()).merge(api::console(&cluster));
+    if !options.witness {
+        router = router.merge(https::router(tree)).merge(agents.router());
+    }
     let calls = agents.calls.clone().keep(cluster.clone());
     tokio::spawn(stopping.clone().run_until_cancelled_owned(calls));
     tokio::spawn(agents.run());

@@ -200,8 +200,12 @@ impl ServiceAddresses {
                     keepers.retain(|network, _| wanted.contains(network));
                     self.began.lock().retain(|network, _| wanted.contains(network));
                     for network in wanted {
+                        self.began.lock().entry(network).or_insert_with(Instant::now);
+                        // A witness only listens, so that it can name the holders.
+                        if cluster.is_witness() {
+                            continue;
+                        }
                         keepers.entry(network).or_insert_with(|| {
-                            self.began.lock().insert(network, Instant::now());
                             let stop = CancellationToken::new();
                             tasks.spawn(Keeper::new(network, &cluster, &self, &minority).run(stop.clone()));
                             stop.drop_guard()

@@ -2,7 +2,11 @@
 
 mod files;
 mod health;
+mod keys;
+mod rooms;
 mod without_quorum;
+
+pub use rooms::Room;
 
 use std::io;
 use std::net::IpAddr;
@@ -25,7 +29,6 @@ use crate::follow::Follow;
 use crate::fork::ForkGuard;
 use crate::health::HealthMonitor;
 use crate::heartbeat::Heartbeats;
-use crate::keyring::Keyring;
 use crate::leadership::Leadership;
 use crate::lease_promises::{LeasePromises, VouchedByAll};
 use crate::membership::{self, Membership};
@@ -221,6 +224,16 @@ impl Cluster {
         self.parts.node.view().leading
     }
 
+    /// Whether this node is a witness, which only votes.
+    pub fn is_witness(&self) -> bool {
+        self.parts.node.options.witness
+    }
+
+    /// Whether this node is to do the leader's work on BMCs and other servers. A witness may not reach them.
+    pub fn acts_for_site(&self) -> bool {
+        self.is_leader() && self.has_quorum() && !self.is_witness()
+    }
+
     /// Whether this node leads with a quorum, or has lately heard from a leader that has one.
     pub fn has_quorum(&self) -> bool {
         self.parts.node.has_quorum()
@@ -276,7 +289,7 @@ impl Cluster {
             credentials,
             ..
         } = &*self.parts;
-        let pin = tls::pin(credentials.ca_pem())?;
+        let pin = tls::pin(&credentials.trust.pem())?;
         membership.join_token(pin, ttl, author.into()).await
     }
 
@@ -411,9 +424,9 @@ impl Cluster {
         self.parts.promises.vouched_by_all()
     }
 
-    /// Certificate of the cluster's authority.
+    /// The certificate of the cluster's authority. During a rotation, the next one follows it.
     pub fn ca_pem(&self) -> String {
-        self.parts.credentials.ca_pem().to_owned()
+        self.parts.credentials.trust.pem()
     }
 
     /// The server side of the API's TLS: this node's certificate, no client certificates.
@@ -436,24 +449,6 @@ impl Cluster {
         match node {
             Some(node) => self.parts.credentials.request(node).await,
             None => self.parts.credentials.request_all().await,
-        }
-    }
-
-    /// The keys of the cluster's secrets.
-    pub fn keyring(&self) -> Result<Keyring, Error> {
-        self.parts.secrets.keyring()
-    }
-
-    /// Adds a key to the cluster's keyring, which seals everything from now on. Returns its number.
-    pub async fn add_key(&self, author: impl Into<Author>) -> Result<u32, Error> {
-        let key = self.parts.secrets.next_key()?;
-        let id = key.id;
-        let adding = self.parts.proposals.command(author, Command::AddKey(key));
-        let outcome = adding.await?;
-        self.applied(outcome.revision).await;
-        match outcome.result {
-            Ok(_) => Ok(id),
-            Err(rejection) => Err(Error::Refused(rejection.to_string())),
         }
     }
 

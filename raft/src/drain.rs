@@ -304,7 +304,11 @@ fn others_can_write(
     broken: &[BrokenPath],
     counts: impl Fn(u64) -> bool,
 ) -> bool {
-    let takes_part = |id: u64| id != node && counts(id);
+    can_write(view, broken, |id| id != node && counts(id))
+}
+
+/// Whether one of these voters could lead a majority of them, despite the broken paths.
+pub fn can_write(view: &View, broken: &[BrokenPath], takes_part: impl Fn(u64) -> bool) -> bool {
     let can_lead = |leader: u64| {
         let is_cut_off = |id: u64| broken.iter().any(|path| path.connects(leader, id));
         takes_part(leader) && view.is_quorum(|id| takes_part(id) && !is_cut_off(id))

@@ -87,6 +87,12 @@ pub enum Error {
          directories, or delete artifacts that are no longer used"
     )]
     NoRoom,
+    /// Only one node or one room can store an artifact.
+    #[error(
+        "the file would be only {0}; bring that back, or run the command with --accept-single-copy (API: the header \
+         Muster-Accept-Single-Copy)"
+    )]
+    SingleCopy(String),
     /// This node took itself out of service before.
     #[error("this node is out of service: {0}")]
     Diverged(String),

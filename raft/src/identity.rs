@@ -3,6 +3,7 @@
 use std::fs;
 use std::io;
 use std::net::IpAddr;
+use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
@@ -10,7 +11,7 @@ use uuid::Uuid;
 use x509_parser::extensions::GeneralName;
 
 use crate::Error;
-use crate::tls::Sealer;
+use crate::tls::Sealers;
 
 /// Where a recovery prepares what is to be put in place.
 pub const RECOVERED: &str = "recovered";
@@ -141,30 +142,32 @@ impl Files {
         Ok(())
     }
 
-    /// The key under which the cluster's secrets are sealed.
-    pub fn sealer(&self) -> Result<Sealer, Error> {
-        let text = self.required("keyring")?;
-        let bytes = hex::decode(text.trim_ascii()).map_err(|error| self.bad("keyring", error))?;
-        let key = bytes
-            .try_into()
-            .map_err(|_| self.bad("keyring", "the file does not have 64 hexadecimal digits"))?;
-        Ok(Sealer::new(key))
+    /// The keys under which the cluster's secrets are sealed.
+    pub fn sealers(&self) -> Result<Sealers, Error> {
+        Sealers::parse(&self.required_text("keyring")?).ok_or_else(|| {
+            self.bad(
+                "keyring",
+                "the file does not have 64 hexadecimal digits in each line",
+            )
+        })
     }
 
-    /// Writes that key.
-    pub fn set_sealer(&self, sealer: &Sealer) -> Result<(), Error> {
-        let text = format!("{}\n", hex::encode(sealer.key()));
-        self.write("keyring", text.as_bytes(), 0o600)
+    /// Writes these keys.
+    pub fn set_sealers(&self, sealers: &Sealers) -> Result<(), Error> {
+        self.write("keyring", sealers.text().as_bytes(), 0o600)
     }
 
-    /// The cluster's certificate authority, PEM.
+    /// The cluster's certificate authority, PEM. During a rotation, the next one follows it.
     pub fn ca_pem(&self) -> Result<String, Error> {
         self.required_text("ca.pem")
     }
 
-    /// Writes it.
+    /// Writes it. Anybody may read it, whatever the umask is.
     pub fn set_ca_pem(&self, pem: &str) -> Result<(), Error> {
-        self.write("ca.pem", pem.as_bytes(), 0o644)
+        self.write("ca.pem", pem.as_bytes(), 0o644)?;
+        let path = self.dir.join("ca.pem");
+        fs::set_permissions(&path, fs::Permissions::from_mode(0o644))
+            .map_err(Error::io(format!("cannot write {}", path.display())))
     }
 
     /// The private key of this node, PEM; absent in a new directory.
@@ -259,11 +262,6 @@ impl Files {
             }
             Err(error) => Err(self.bad(name, error)),
         }
-    }
-
-    fn required(&self, name: &str) -> Result<Vec<u8>, Error> {
-        self.read(name)?
-            .ok_or_else(|| self.bad(name, "the file is missing"))
     }
 
     fn text(&self, name: &str) -> Result<Option<String>, Error> {

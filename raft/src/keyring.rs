@@ -97,15 +97,16 @@ impl Keyring {
         self.keys.iter().map(seal).collect()
     }
 
-    /// A new key for it, sealed for replication.
-    pub(crate) fn next_key(&self, sealer: &Sealer) -> Result<SealedKey, Error> {
+    /// The same keys and a new one.
+    pub(crate) fn with_new_key(mut self) -> Self {
         let newest = self.keys.last().map_or(0, |(id, _)| *id);
-        let next = Self {
-            cluster: self.cluster,
-            keys: vec![(newest.saturating_add(1), rand::random())],
-        };
-        let key = next.sealed(sealer)?.pop();
-        key.ok_or_else(|| Error::Corrupt("a key is missing".into()))
+        self.keys.push((newest.saturating_add(1), rand::random()));
+        self
+    }
+
+    /// The number of the key that seals.
+    pub(crate) fn newest_id(&self) -> Result<u32, Error> {
+        Ok(self.newest()?.0)
     }
 
     /// Seals a secret for one place. The same place has to be named to open it.
@@ -264,6 +265,9 @@ mod tests {
         let replicated = state::ClusterIdentity {
             id,
             ca_pem: String::new(),
+            keyring_generation: 0,
+            next_ca: None,
+            first_ca_sha256: None,
             ca_key_sealed: Octets::default(),
             keyring: old.clone().of_cluster(id).sealed(&sealer).unwrap(),
         };

@@ -79,7 +79,7 @@ pub use artifacts::{
     UploadNote,
 };
 pub use backup::{Backup, Restored, check_passphrase, restore};
-pub use cluster::Cluster;
+pub use cluster::{Cluster, Room};
 pub use credentials::{is_peer_name, site_names};
 pub use disk::room_for_artifacts;
 pub use drain::Transfers;

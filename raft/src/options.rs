@@ -4,7 +4,7 @@ use std::net::IpAddr;
 use std::path::PathBuf;
 
 use muster_storage::model::{Member, Sha256};
-use muster_storage::{NodeId, schema};
+use muster_storage::{Feature, NodeId, schema};
 use openraft::{Config, SnapshotPolicy};
 use uuid::Uuid;
 
@@ -28,6 +28,10 @@ pub struct Options {
     pub boot_port: u16,
     /// Version of the binary.
     pub version: String,
+    /// Whether it joins as a witness. A member stays what it has joined as.
+    pub witness: bool,
+    /// The room that it is in.
+    pub room: Option<String>,
     /// What to do with an empty directory.
     pub start: Start,
     /// Pace of heartbeats and elections.
@@ -106,7 +110,15 @@ impl Options {
         (self.advertise, self.peer_port).into()
     }
 
-    /// The member record of the node, without what its services add to it.
+    /// The oldest schema in which the node can take part. An older leader would take a witness for a server.
+    pub(crate) fn min_schema(&self) -> u16 {
+        match self.witness {
+            true => Feature::Rooms.schema(),
+            false => schema::OLDEST,
+        }
+    }
+
+    /// The member record of the node, without its room and what its services add to it.
     pub(crate) fn member(&self, id: NodeId, key_hash: Sha256) -> Member {
         Member {
             id,
@@ -116,12 +128,14 @@ impl Options {
             api_port: self.api_port,
             boot_port: self.boot_port,
             version: self.version.clone(),
-            min_schema: schema::OLDEST,
+            min_schema: self.min_schema(),
             max_schema: schema::CURRENT,
             key_hash,
             identifiers: Vec::new(),
             macs: Vec::new(),
             addresses6: Vec::new(),
+            witness: self.witness,
+            room: None,
         }
     }
 

@@ -134,7 +134,11 @@ impl Survivor {
     pub fn recover(self) -> Result<(Refounded, PathBuf), Error> {
         let dir = self.files.dir().to_owned();
         let (_, last) = self.inspection.last()?;
-        let keyring = self.files.sealer()?;
+        let cluster = self
+            .state
+            .cluster()
+            .ok_or_else(|| Error::NoCluster(dir.clone()))?;
+        let keyring = self.files.sealers()?.opening(cluster)?;
         let prepared = dir.join(RECOVERED);
         let doing = || Error::io(format!("cannot prepare {}", prepared.display()));
         if prepared.exists() {

@@ -65,12 +65,16 @@ impl NewMember {
             identifiers: Vec::new(),
             macs: Vec::new(),
             addresses6: Vec::new(),
+            witness: false,
+            room: None,
         })
     }
 
-    /// A node that was a member.
+    /// A node that was a member. A witness becomes a server, because the new cluster has no other.
     pub fn like(member: &Member) -> Self {
         Self(Member {
+            witness: false,
+            min_schema: schema::OLDEST,
             max_schema: schema::CURRENT,
             ..member.clone()
         })
@@ -118,6 +122,9 @@ pub fn refound(
     let command = Command::Refound(Box::new(Refounding {
         cluster_id,
         ca_key_sealed: authority.sealed_key(&sealer, cluster_id)?,
+        next_ca_key_sealed: Authority::open_next(&cluster, keyring)?
+            .map(|next| next.sealed_key(&sealer, cluster_id))
+            .transpose()?,
         keyring: Keyring::open(&cluster, keyring)?
             .of_cluster(cluster_id)
             .sealed(&sealer)?,
@@ -147,11 +154,11 @@ pub fn refound(
         address: member.address,
         others: &[],
     };
-    files.set_sealer(&sealer)?;
+    files.set_sealers(&sealer.into())?;
     files.set_node_key(&key.pem())?;
     let now = Timestamp(Host::Real.wall());
     files.set_node_certificate(&authority.sign(&names, &key.0, now)?.pem)?;
-    files.set_ca_pem(authority.pem())?;
+    files.set_ca_pem(&cluster.trusted_pem())?;
     // Last: without it the directory is no node's.
     files.set_identity(&identity)?;
     Ok(Refounded {

@@ -3,57 +3,81 @@
 
 use std::sync::Arc;
 
-use muster_storage::model::SealedKey;
-use muster_storage::{Timestamp, state};
+use muster_storage::NodeId;
+use muster_storage::state::ClusterIdentity;
 use parking_lot::Mutex;
 
 use crate::Error;
+use crate::identity::Files;
 use crate::keyring::Keyring;
 use crate::store::Memory;
-use crate::tls::{Authority, Certificate, Names, NodeKey, Sealer};
+use crate::tls::{Authority, Sealer, Sealers};
 
 /// Opens the secrets of the cluster that this node is in.
 pub struct Secrets {
     memory: Arc<Memory>,
-    sealer: Sealer,
+    sealers: Mutex<Sealers>,
+    /// Absent in memory. It is locked while the keys change, so that readers need not wait for the disk.
+    files: Mutex<Option<Files>>,
     /// The keyring that was opened last, and the cluster record that it was in. Most writes need it, and
     /// it hardly ever changes.
-    opened: Mutex<Option<Arc<(state::ClusterIdentity, Keyring)>>>,
+    opened: Mutex<Option<Arc<(ClusterIdentity, Keyring)>>>,
 }
 
 impl Secrets {
-    /// Those that `sealer` opens.
-    pub fn new(memory: Arc<Memory>, sealer: Sealer) -> Arc<Self> {
+    /// Those that `sealers` open.
+    pub fn new(memory: Arc<Memory>, sealers: Sealers, files: Option<&Files>) -> Arc<Self> {
         Arc::new(Self {
             memory,
-            sealer,
+            sealers: Mutex::new(sealers),
+            files: Mutex::new(files.cloned()),
             opened: Mutex::default(),
         })
     }
 
-    /// The key that members hold.
-    pub fn sealer(&self) -> &Sealer {
-        &self.sealer
-    }
-
-    /// The certificate authority; absent before this node has the state.
-    pub fn authority(&self) -> Result<Option<Authority>, Error> {
+    /// The cluster record, as it is now.
+    pub fn identity(&self) -> Result<ClusterIdentity, Error> {
         let cluster = self.memory.read(|state| state.cluster().cloned());
-        let authority = cluster.map(|cluster| Authority::open(&cluster, &self.sealer));
-        authority.transpose()
+        cluster.ok_or_else(|| Error::Refused("this node has no cluster yet".to_owned()))
     }
 
-    /// A certificate for a node's key, name and address; absent before this node has the state.
-    pub fn certify(
+    /// The same, once the state has this member. A node that has just joined replays the past, with its old keys.
+    pub fn identity_for(&self, member: NodeId) -> Option<ClusterIdentity> {
+        self.memory
+            .read(|state| state.member(member).and(state.cluster()).cloned())
+    }
+
+    /// The members' key that opens a cluster record.
+    pub fn sealer(&self, cluster: &ClusterIdentity) -> Result<Sealer, Error> {
+        self.sealers.lock().opening(cluster)
+    }
+
+    /// Changes the members' keys, on disk first. `change` returns None to leave them.
+    pub fn change_sealers(
         &self,
-        names: &Names<'_>,
-        key: &NodeKey,
-        now: Timestamp,
-    ) -> Result<Option<Certificate>, Error> {
-        let certificate = self
-            .authority()?
-            .map(|authority| authority.sign(names, &key.0, now));
-        certificate.transpose()
+        change: impl FnOnce(&Sealers) -> Option<Sealers>,
+    ) -> Result<bool, Error> {
+        let files = self.files.lock();
+        let Some(changed) = change(&self.sealers.lock()) else {
+            return Ok(false);
+        };
+        if let Some(files) = &*files {
+            files.set_sealers(&changed)?;
+        }
+        *self.sealers.lock() = changed;
+        Ok(true)
+    }
+
+    /// The certificate authority that signs; absent before this member has the state and the key that opens it.
+    pub fn authority(&self, member: NodeId) -> Result<Option<Authority>, Error> {
+        let Some(cluster) = self.identity_for(member) else {
+            return Ok(None);
+        };
+        match self.sealer(&cluster) {
+            Ok(sealer) => Authority::open(&cluster, &sealer).map(Some),
+            Err(Error::NotYet(_)) => Ok(None),
+            Err(error) => Err(error),
+        }
     }
 
     /// The keyring.
@@ -64,16 +88,9 @@ impl Secrets {
         {
             return Ok(keyring.clone());
         }
-        let cluster = self.memory.read(|state| state.cluster().cloned());
-        let cluster =
-            cluster.ok_or_else(|| Error::Refused("this node has no cluster yet".to_owned()))?;
-        let keyring = Keyring::open(&cluster, &self.sealer)?;
+        let cluster = self.identity()?;
+        let keyring = Keyring::open(&cluster, &self.sealer(&cluster)?)?;
         *self.opened.lock() = Some(Arc::new((cluster, keyring.clone())));
         Ok(keyring)
-    }
-
-    /// A new key for the keyring, sealed for replication.
-    pub fn next_key(&self) -> Result<SealedKey, Error> {
-        self.keyring()?.next_key(&self.sealer)
     }
 }

@@ -78,6 +78,10 @@ pub struct NodeStatus {
     pub address: IpAddr,
     /// Whether it votes.
     pub role: Role,
+    /// Whether it is a witness.
+    pub witness: bool,
+    /// Its room.
+    pub room: Option<String>,
     /// How far it has applied the history; absent when it has not been heard of.
     pub revision: Option<Revision>,
     /// Log entries by which it is behind the furthest.
@@ -133,6 +137,8 @@ pub struct Peer {
     pub live: bool,
     /// Whether it is about to stop.
     pub draining: bool,
+    /// Whether it is a witness.
+    pub witness: bool,
     /// Whether it is this node.
     pub own: bool,
 }
@@ -160,6 +166,7 @@ pub fn peers(node: &Node) -> Vec<Peer> {
         let own = member.id == node.id;
         Peer {
             own,
+            witness: member.witness,
             draining: match own {
                 true => *node.draining.borrow(),
                 false => node.peers.is_draining(member.id.0),
@@ -205,6 +212,8 @@ pub fn of(node: &Node, monitor: &HealthMonitor, transfers: &Transfers) -> Status
                 name: node.options.node_name.clone(),
                 address: node.options.advertise,
                 role,
+                witness: member.witness,
+                room: member.room,
                 revision: Some(progress.revision),
                 lag: Some(lag(progress.applied)),
                 last_contact_ms: Some(0),
@@ -222,6 +231,8 @@ pub fn of(node: &Node, monitor: &HealthMonitor, transfers: &Transfers) -> Status
         let age = |contact: &Contact| contact.at.elapsed().as_millis();
         NodeStatus {
             role,
+            witness: member.witness,
+            room: member.room,
             revision: said.map(|said| Revision(said.revision)),
             lag: said.map(|said| lag(said.applied)),
             last_contact_ms: contact

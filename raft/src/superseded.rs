@@ -82,7 +82,7 @@ pub async fn stop_on_proof(node: &Arc<Node>, drain: &Arc<Drain>, peer: u64, succ
 
 async fn ask(node: &Node, files: &Files, peer: u64) -> Option<RecoveryProof> {
     let ca_pem = files.ca_pem().ok()?;
-    let tls = tls::pin(&ca_pem).and_then(tls::join_client).ok()?;
+    let tls = tls::join_client(tls::pins(&ca_pem)).ok()?;
     let channel = join_channel(&node.links.address_of(peer)?, tls)
         .await
         .ok()?;

@@ -191,6 +191,8 @@ mod tests {
 
     fn node(id: u64, version: &str) -> NodeStatus {
         NodeStatus {
+            witness: false,
+            room: None,
             id: NodeId(id),
             name: format!("n{id}"),
             address: [10, 0, 0, 1].into(),

@@ -152,6 +152,7 @@ pub struct Client {
     stale: AtomicBool,
     /// The parameter `override_in_use` of all writes.
     override_in_use: Option<String>,
+    accepts_single_copy: bool,
 }
 
 impl Client {
@@ -224,6 +225,7 @@ impl Client {
             stale: AtomicBool::new(false),
             preferred: AtomicUsize::new(0),
             override_in_use: None,
+            accepts_single_copy: false,
         })
     }
 
@@ -232,6 +234,15 @@ impl Client {
     pub fn overriding(self, machines: &[String]) -> Self {
         Self {
             override_in_use: (!machines.is_empty()).then(|| machines.join(",")),
+            ..self
+        }
+    }
+
+    /// Sets whether its uploads may be on only one node or in only one room at first.
+    #[must_use]
+    pub fn accepting_single_copy(self, accepts_single_copy: bool) -> Self {
+        Self {
+            accepts_single_copy,
             ..self
         }
     }
@@ -261,6 +272,7 @@ impl Client {
                 stale: AtomicBool::new(false),
                 preferred: AtomicUsize::new(0),
                 override_in_use: self.override_in_use.clone(),
+                accepts_single_copy: self.accepts_single_copy,
             })
             .collect();
         let count = each.len().max(1);
@@ -281,6 +293,9 @@ impl Client {
             .filter(|_| !call.reads() && !call.has_query("override_in_use"))
         {
             call = call.query("override_in_use", machines);
+        }
+        if self.accepts_single_copy {
+            call = call.header(muster_types::headers::SINGLE_COPY_HEADER, "true");
         }
         let deadline = Instant::now() + self.timeout;
         // The nodes whose connection broke while they had the request.

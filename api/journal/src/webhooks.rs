@@ -40,7 +40,7 @@ pub async fn run(cluster: &Cluster) {
     let (revision, changes) = watch::channel(cluster.read(State::revision));
     loop {
         tokio::time::sleep(TICK).await;
-        if !(cluster.is_leader() && cluster.has_quorum()) {
+        if !cluster.acts_for_site() {
             couriers.clear();
             continue;
         }

@@ -3,18 +3,18 @@
 use std::net::{IpAddr, SocketAddr};
 
 use muster_storage::State;
-use muster_storage::model::{Agents, Arch, Machine, Sha256};
+use muster_storage::model::{Agents, Arch, Machine};
 
 use crate::nodes::{NodeView, reached_at};
 
 /// Minimal systems have neither curl nor wget, but all have bash. The digest makes plain HTTP safe.
 const FETCH: &str = r#"get() { curl -fsS -m 120 --noproxy "*" -o "$f" "$1" || no_proxy=$h wget -q -T 60 -O "$f" "$1" || bash -c "exec 3<>/dev/tcp/$h/$p && printf \"GET /${1#*//*/} HTTP/1.0\r\n\r\n\" >&3 && while read -r l <&3 && [ \${#l} -gt 1 ]; do :; done && cat <&3" >"$f"; }"#;
 
-/// The URLs of the TLS ports of all members, also of those that are down, as a client reaches them. Then those of the
+/// The URLs of the TLS ports of all servers, also of those that are down, as a client reaches them. Then those of the
 /// virtual IPs in the same networks, which outlast a restore on hosts with other addresses.
 pub fn node_urls(state: &State, client: Option<IpAddr>) -> Vec<String> {
     let mut sockets: Vec<SocketAddr> = state
-        .members()
+        .servers()
         .map(|member| SocketAddr::new(reached_at(state, member, client), member.api_port))
         .collect();
     for virtual_ip in state.virtual_ips() {
@@ -82,7 +82,7 @@ pub fn command(
     if !Arch::ALL.into_iter().any(fits) {
         return None;
     }
-    let ca = Sha256::of(state.cluster()?.ca_pem.as_bytes());
+    let ca = state.cluster()?.ca_sha256();
     let sockets = Vec::from_iter(
         nodes
             .iter()

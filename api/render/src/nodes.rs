@@ -77,12 +77,12 @@ impl NodeView {
     }
 }
 
-/// This node, and all live nodes: this one first, and those that are about to stop or unreachable last. Each is where
+/// This node, and all live servers: this one first, and those that are about to stop or unreachable last. Each is where
 /// a client with this address reaches it: at its address in the client's own network, if it has one
 /// there, else at the one that it says.
 pub fn nodes_for(cluster: &Cluster, client: Option<IpAddr>) -> (NodeView, Vec<NodeView>) {
     let mut peers = cluster.peers();
-    peers.retain(|peer| peer.live || peer.own);
+    peers.retain(|peer| (peer.live || peer.own) && !peer.witness);
     peers.sort_by_key(|peer| (peer.draining, !peer.own, peer.id));
     let mut views: Vec<NodeView> = cluster.read(|state| {
         let views = peers.into_iter().map(|peer| NodeView {
@@ -96,12 +96,19 @@ pub fn nodes_for(cluster: &Cluster, client: Option<IpAddr>) -> (NodeView, Vec<No
     });
     put_unreachable_last(cluster, &mut views);
     let own = |view: &&NodeView| view.name == cluster.node_name();
-    let this = views.iter().find(own).cloned().unwrap_or_else(|| NodeView {
-        // Only while this node is not a member any more.
-        name: cluster.node_name().to_owned(),
-        address: cluster.advertise(),
-        boot_port: 0,
-    });
+    // A witness renders only previews, and shows them as a server would.
+    let stand_in = views.first().filter(|_| cluster.is_witness());
+    let this = views
+        .iter()
+        .find(own)
+        .or(stand_in)
+        .cloned()
+        .unwrap_or_else(|| NodeView {
+            // Only while this node is not a member any more.
+            name: cluster.node_name().to_owned(),
+            address: cluster.advertise(),
+            boot_port: 0,
+        });
     (this, views)
 }
 

@@ -14,6 +14,7 @@ pub fn problem(error: Error) -> Problem {
         Error::TokenRefused | Error::BadToken => Code::TokenRefused,
         Error::NoSuchNode(_) | Error::NoSuchArtifact(_) => Code::NotFound,
         Error::NoRoom => Code::NoSpace,
+        Error::SingleCopy(_) => Code::SingleCopy,
         Error::Refused(_) | Error::NotAdmitted(_) => Code::Conflict,
         other => {
             tracing::error!(error = %other, "request failed");

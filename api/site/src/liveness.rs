@@ -16,7 +16,7 @@ use uuid::Uuid;
 use crate::node::Question;
 
 /// An agent that lives calls within this time. A node holds its call for 50 s, or tells it to pause for up to 60 s.
-const SILENCE_SECS: u64 = 75;
+pub const SILENCE_SECS: u64 = 75;
 
 /// How many machines a warning names.
 const NAMED_MAX: usize = 10;

@@ -68,6 +68,11 @@ pub enum Question {
     UnknownMachines,
     /// Tells the node to send a Wake-on-LAN packet. The answer has the addresses that it went to.
     Wake(Wake),
+    /// Which agents have told the node that they have the next CA.
+    AgentsWithCa {
+        /// Its digest.
+        ca_sha256: String,
+    },
     /// Tells the node to fail now, if the others can go on without it.
     Fail {
         /// How.

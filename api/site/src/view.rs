@@ -21,7 +21,7 @@ pub use health::{firmware, health};
 pub use ipv6::{addresses6, dhcp6_answers};
 pub use jobs::{check_fetch, job, job_machine, shown_phase, skipped_machine};
 pub use lifecycle::{lifecycle, lifecycle_field, overwritten, reported_reason, spared};
-pub use nodes::{node_status, nodes};
+pub use nodes::{node_status, nodes, rooms};
 pub use placed::{placed, placement};
 pub use status_flag::{FLAG_SOURCES, status_flag};
 pub use storage::storage;
@@ -413,6 +413,8 @@ fn member_fields(member: &Member) -> cluster::Member {
             name: member.name.clone(),
             address: member.address.to_string(),
             version: member.version.clone(),
+            room: member.room.clone(),
+            witness: member.witness.then_some(true),
         },
         peer_port: member.peer_port,
         api_port: member.api_port,

@@ -1,6 +1,7 @@
 //! The cluster as a whole: status, joining, leadership.
 
 pub mod backup;
+pub mod ca_rotation;
 pub mod diagnosis;
 pub mod health;
 pub mod keyring;
@@ -45,6 +46,7 @@ pub fn bind(handlers: &mut Handlers) {
     handlers.on(&api::REPLACE_NODE, replace);
     handlers.on(&api::RENEW_CERTIFICATES, renew_certificates);
     handlers.on(&muster_types::service::GET_AUTHORITY, authority);
+    ca_rotation::bind(handlers);
 }
 
 /// The state of the cluster as this node sees it, with or without a quorum.
@@ -77,6 +79,7 @@ async fn status(State(app): State<Shared>, access: Access) -> Json<Cluster> {
                 .collect()
         }),
         nodes: nodes.collect(),
+        rooms: view::rooms(&app.cluster),
         service_addresses: app.node.service_addresses(),
         console_url: app
             .cluster

@@ -23,6 +23,7 @@ use muster_site::prepare::{self, Proposed, Warning};
 use muster_storage::access::Rights;
 use muster_storage::model::{Object, ObjectKind, Sha256};
 use muster_storage::{Command, Outcome, Proposal, Rejection, Remember, RequestId, Revision};
+use muster_types::headers::SINGLE_COPY_HEADER;
 use muster_types::query::Protection;
 use muster_types::{Code, Problem};
 use sha2::Digest as _;
@@ -47,6 +48,8 @@ pub struct Caller {
     pub dry_run: Option<DryRun>,
     /// The parameter with this name.
     override_in_use: Option<String>,
+    /// Whether its uploads may be on only one node or in only one room at first.
+    pub accepts_single_copy: bool,
     /// The machines in use that its writes have harmed.
     pub use_warnings: UseWarnings,
 }
@@ -226,7 +229,10 @@ impl<S: Send + Sync> FromRequestParts<S> for AuthenticatedCaller {
         let key = key.filter(|_| dry_run.is_none());
         let Params(Protection { override_in_use }) =
             Params::from_request_parts(parts, state).await?;
+        let single_copy = parts.headers.get(SINGLE_COPY_HEADER);
         Ok(Self(Caller {
+            accepts_single_copy: single_copy
+                .is_some_and(|value| value.as_bytes().eq_ignore_ascii_case(b"true")),
             access,
             key,
             dry_run,

@@ -36,6 +36,8 @@ REFUSED_UNLESS_DRY = {"locate_machine"}
 REFUSED |= {"get_bios", "check_bmc", "confirm_flash_ended"}
 REFUSED |= {"get_console_host_key"}  # It needs a BMC with SSH.
 REFUSED |= {"confirm_node_off"}  # It needs a node that was removed.
+REFUSED |= {"finish_ca_rotation"}  # It needs the digest of a new CA.
+NOT_GENERATED |= {"begin_ca_rotation", "finish_ca_rotation"}
 # Other values make the node wait, or probe the network.
 BOUNDED = {"connect": "false", "known_version": 1, "min_revision": 1, "timeout_secs": 0, "probe": "false", "fresh": "false"}
 STREAMS = {"watch": "list=true", "get_events": "after=0&limit=20"}

@@ -37,6 +37,27 @@ pub struct Reply {
     pub again_secs: u64,
     /// A line for the screen of the machine.
     pub say: String,
+    /// The CAs to trust from now on.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub authorities: Option<Authorities>,
+}
+
+/// The seconds between two reports of an agent, while so many may be waiting. A cluster should get 100 in a second.
+pub fn report_pause_secs(agents: usize) -> u64 {
+    u64::try_from(agents / 100)
+        .unwrap_or(u64::MAX)
+        .clamp(2, 120)
+}
+
+/// The CAs that an agent trusts, by the SHA-256 of their PEM. It fetches the one in use from `/ca.pem`.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Authorities {
+    /// The CA of the cluster.
+    pub ca_sha256: String,
+    /// The one that is to replace it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub next_ca_sha256: Option<String>,
 }
 
 /// Where an agent posts an [`Enrollment`], a [`Call`] and an [`Ending`].
@@ -108,6 +129,9 @@ pub struct Call {
     pub builds: Vec<String>,
     /// Where it runs. It says so when it asks for work.
     pub host: Host,
+    /// The CAs that it has saved. Agents of 0.6.0 do not say that, and cannot take another.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub authorities: Option<Authorities>,
     /// The script that it is running.
     pub running: Option<Progress>,
 }
@@ -156,6 +180,9 @@ pub struct Answer {
     pub pause_millis: u64,
     /// The TLS ports of all nodes, as URLs.
     pub nodes: Vec<String>,
+    /// The CAs to trust from now on, if the agent has saved others.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub authorities: Option<Authorities>,
     /// The program that the agent is to become, if it has no work in any job.
     pub program: Option<Program>,
 }

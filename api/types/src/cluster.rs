@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use muster_model::Mac;
 use muster_model::access::Scope::{Backups, Cluster as Whole, Metrics};
 use muster_model::access::Verb::{Admin, Read, Secrets};
+use muster_model::{Mac, Sha256};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
@@ -18,6 +18,9 @@ use crate::values::{Done, Fields, Page, REVISION, Raw, Time};
 
 const READ: Needs = Right(Read, Whole);
 const ADMIN: Needs = Right(Admin, Whole);
+
+/// An example.
+const CA_SHA256: &str = "6b1f0c2d9e8a47355a0e7c41d2b9f86307c5e1a4b3d2f0968e7a5c4b3d2e1f00";
 
 /// Longest validity of a join token, in seconds: a year.
 pub const JOIN_TTL_SECS_MAX: u64 = 365 * 24 * 3600;
@@ -50,7 +53,15 @@ endpoints! {
     pub const CONFIRM_NODE_OFF: Endpoint<Done, RemovedNode> = post("/cluster/confirm-off", ADMIN).refuses(&[404]);
     /// Renew the key and certificate of a node. Default: all nodes, one after the other.
     pub const RENEW_CERTIFICATES: Endpoint<Done, NodeChoice> = post("/cluster/renew-certificates", ADMIN).refuses(&[404]);
-    /// Encrypt all secrets with a new key, and delete the older keys.
+    /// Whether a rotation of the CA is under way, and who lacks the new CA.
+    pub const GET_CA_ROTATION: Endpoint<CaRotation> = get("/cluster/ca-rotation", ADMIN);
+    /// Replace the keyring, and trust a new CA beside the present one. Does nothing if a rotation is under way.
+    pub const BEGIN_CA_ROTATION: Endpoint<CaRotation, Nothing> = post("/cluster/ca-rotation", ADMIN);
+    /// Give the nodes certificates of the new CA, and drop the old one.
+    pub const FINISH_CA_ROTATION: Endpoint<Done, CaRotationEnd> = post("/cluster/ca-rotation/finish", ADMIN);
+    /// Drop the new CA, and keep the old one.
+    pub const CANCEL_CA_ROTATION: Endpoint<Done> = delete("/cluster/ca-rotation", ADMIN);
+    /// Replace the keyring, encrypt all secrets with a new key, and delete the older keys.
     pub const ROTATE_KEYS: Endpoint<Rotation> = post("/cluster/rotate-keys", ADMIN);
     /// A backup of the cluster. Its keys are encrypted with the passphrase in Muster-Passphrase.
     pub const GET_BACKUP: Endpoint<Raw, (), BackupQuery> = get("/cluster/backup", Right(Secrets, Backups))
@@ -139,6 +150,18 @@ pub struct Replacement {
     pub new: String,
 }
 
+/// The last step of a rotation of the CA.
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+#[schemars(example = json!({"ca_sha256": CA_SHA256}))]
+#[serde(deny_unknown_fields)]
+pub struct CaRotationEnd {
+    /// The `next_ca_sha256` of the rotation.
+    pub ca_sha256: Sha256,
+    /// Whether to go on despite its `obstacles`.
+    #[serde(default)]
+    pub force: bool,
+}
+
 /// An empty object.
 #[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
@@ -202,6 +225,8 @@ answers! {
         pub unconfirmed_nodes?: Vec<String> = ["n3"],
         /// All nodes.
         pub nodes: Vec<ClusterNode>,
+        /// The rooms that nodes have named.
+        pub rooms?: Vec<Room>,
         /// The virtual IPs, if the site has any.
         pub service_addresses?: Vec<ServiceAddress>,
         /// The URL of the web console on the node that answers.
@@ -210,13 +235,26 @@ answers! {
         pub warnings?: Vec<String> = ["node `n2` has no carrier at 10.77.0.12; check its cable and its switch port"],
     }
 
+    /// A room with nodes.
+    #[derive(Eq)]
+    pub struct Room {
+        /// Its name.
+        pub name: String = "a",
+        /// The names of its nodes.
+        pub nodes: Vec<String> = ["n1"],
+        /// Whether the site would keep its quorum, its service and its files if the room were lost now.
+        pub survives_loss: bool,
+        /// What it would lack otherwise.
+        pub problem?: Option<String> = "the remaining healthy nodes would be no connected quorum",
+    }
+
     /// What the site would lack without a node.
     pub struct NodeImpact {
         /// Whether the node is live, so that the others can still copy its files.
         pub live: bool,
         /// The artifacts and journal files that no other live node has.
         pub last_copies: Vec<LastCopy>,
-        /// These files, and the networks that no other node serves, in words.
+        /// These files, the networks that no other node serves, and the rooms that must not fail meanwhile, in words.
         pub warnings: Vec<String> = ["only node `n1` has `images/base.img`"],
     }
 
@@ -274,6 +312,10 @@ answers! {
         pub address: String = "10.77.0.11",
         /// The version of Muster that it runs.
         pub version: String = "0.2.0",
+        /// Its room, if it names one.
+        pub room?: Option<String> = "a",
+        /// `true` for a witness, which votes but serves no machines.
+        pub witness?: Option<bool>,
     }
 
     /// The cluster's time before and after a correction. They are the same if it was right.
@@ -387,6 +429,26 @@ answers! {
         pub key: u32 = 2,
         /// How many objects were encrypted again.
         pub sealed: usize = 12,
+        /// Who can still get the new key, in words.
+        pub warnings?: Vec<String> = ["node `n3` is not live, and gets the new keyring when it returns"],
+    }
+
+    /// The CA of the cluster, and the one that is to replace it.
+    pub struct CaRotation {
+        /// The SHA-256 of the present CA's certificate, as PEM.
+        pub ca_sha256: String = CA_SHA256,
+        /// The same for the new CA. Absent unless a rotation is under way, as are the other fields.
+        pub next_ca_sha256?: Option<String> = CA_SHA256,
+        /// The certificate of the new CA.
+        pub next_ca_pem?: Option<String> = "-----BEGIN CERTIFICATE-----",
+        /// When the rotation began.
+        pub began_at?: Option<Time>,
+        /// The nodes that are not known to have the new CA.
+        pub nodes_not_ready?: Vec<String> = ["n3"],
+        /// The machines whose agents are not known to have it.
+        pub agents_not_ready?: Vec<String> = ["m1"],
+        /// Why the old CA is still needed, in words.
+        pub obstacles?: Vec<String> = ["node `n3` is not live"],
     }
 
     /// Problems of the site, with the facts behind them.

@@ -6,6 +6,9 @@ pub const JSON_PATCH: &str = "application/json-patch+json";
 /// In this header the command line sends `SUDO_USER`.
 pub const LOGIN_HEADER: &str = "muster-login";
 
+/// With `true` in this header, a client accepts that only one node or one room has its uploads at first.
+pub const SINGLE_COPY_HEADER: &str = "muster-accept-single-copy";
+
 /// In this header the command line says which files the objects of an apply come from: [`Files`]. It is a header,
 /// because older nodes refuse unknown fields and parameters.
 pub const FILES_HEADER: &str = "muster-files";

@@ -85,6 +85,7 @@ codes! {
     Unavailable = "unavailable", SERVICE_UNAVAILABLE, "The request cannot be handled right now";
     Slowed = "slowed", TOO_MANY_REQUESTS, "There were too many wrong passwords; wait, or use a token";
     NoSpace = "no_space", INSUFFICIENT_STORAGE, "The disk is full";
+    SingleCopy = "single_copy", INSUFFICIENT_STORAGE, "Only one node or one room can store the file";
     Quota = "quota", INSUFFICIENT_STORAGE, "The quota for artifacts is used up";
     NotReady = "not_ready", SERVICE_UNAVAILABLE, "The node is not ready";
     Timeout = "timeout", GATEWAY_TIMEOUT, "It is unknown whether the write was applied";

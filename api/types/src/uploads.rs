@@ -22,26 +22,30 @@ const WRITE: Needs = Right(Write, Objects(ObjectKind::Artifact));
 const TUS: &[&str] = &["Tus-Resumable"];
 const PROGRESS: &[&str] = &["Tus-Resumable", "Upload-Offset", "Upload-Expires"];
 
+const SINGLE_COPY: &str = "Muster-Accept-Single-Copy";
+
 endpoints! {
     /// Upload a file.
     pub const UPLOAD_ARTIFACT: Endpoint<Item, Raw, UploadQuery> = put("/artifacts/{key}", WRITE)
-        .takes(Media::File("application/octet-stream")).conditional().statuses(&[200, 201]).headers(&[], ETAG).refuses(&[507]);
+        .takes(Media::File("application/octet-stream")).conditional().statuses(&[200, 201]).headers(&[SINGLE_COPY], ETAG).refuses(&[507]);
     /// The supported parts of tus.io, the protocol for resumable uploads.
     pub const GET_UPLOAD_CAPABILITIES: Endpoint<Done> =
         options("/uploads", WRITE).headers(&[], &["Tus-Resumable", "Tus-Version", "Tus-Extension", "Tus-Max-Size"]);
     /// Begin an upload. Headers: Upload-Length, and Upload-Metadata with path and sha256.
     pub const BEGIN_UPLOAD: Endpoint<Done> = post("/uploads", WRITE)
-        .statuses(&[201]).headers(&["Tus-Resumable", "Upload-Length", "Upload-Metadata"], PROGRESS).refuses(&[413, 507]);
+        .statuses(&[201]).headers(&["Tus-Resumable", "Upload-Length", "Upload-Metadata", SINGLE_COPY], PROGRESS).refuses(&[413, 507]);
     /// Announce files to upload. Their uploads continue even if the token expires.
-    pub const ANNOUNCE_UPLOADS: Endpoint<Done, Announcement> = post("/uploads/announce", WRITE).refuses(&[507]);
+    pub const ANNOUNCE_UPLOADS: Endpoint<Done, Announcement> = post("/uploads/announce", WRITE)
+        .headers(&[SINGLE_COPY], &[]).refuses(&[507]);
     /// Find out which system an uploaded ISO is, and store the files that must be taken out of it. Writes no medium.
-    pub const RECOGNISE_ISO: Endpoint<Recognised, UploadedIso> = post("/uploads/recognise", WRITE).refuses(&[404, 507]);
+    pub const RECOGNISE_ISO: Endpoint<Recognised, UploadedIso> = post("/uploads/recognise", WRITE)
+        .headers(&[SINGLE_COPY], &[]).refuses(&[404, 507]);
     /// Progress of an upload, in the header Upload-Offset.
     pub const GET_UPLOAD: Endpoint<Done> = head("/uploads/{id}", WRITE)
         .statuses(&[200]).headers(TUS, &["Tus-Resumable", "Upload-Offset", "Upload-Length", "Upload-Expires"]);
     /// Send bytes of an upload, starting at Upload-Offset. The last byte turns it into an artifact.
     pub const CONTINUE_UPLOAD: Endpoint<Done, Raw> = patch("/uploads/{id}", WRITE)
-        .takes(Media::File(TUS_MEDIA_TYPE)).headers(&["Tus-Resumable", "Upload-Offset"], PROGRESS).refuses(&[507]);
+        .takes(Media::File(TUS_MEDIA_TYPE)).headers(&["Tus-Resumable", "Upload-Offset", SINGLE_COPY], PROGRESS).refuses(&[507]);
     /// Abort an upload.
     pub const ABORT_UPLOAD: Endpoint<Done> = delete("/uploads/{id}", WRITE).headers(TUS, TUS);
 }

@@ -23,6 +23,7 @@ mod console;
 mod demo;
 mod dhcp;
 mod emulated;
+mod guide;
 mod ipv6;
 mod jobs;
 mod kubernetes;

@@ -5,7 +5,7 @@ use std::io;
 use std::os::unix::fs::DirBuilderExt as _;
 use std::path::{Path, PathBuf};
 
-use muster_types::agent::Login;
+use muster_types::agent::{Authorities, Login};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
@@ -26,7 +26,8 @@ pub struct Home {
 #[serde(default)]
 pub struct Settings {
     pub nodes: Vec<String>,
-    pub ca_sha256: String,
+    #[serde(flatten)]
+    pub authorities: Authorities,
     pub login: Login,
     /// Set until a node has accepted the login.
     pub token: Option<String>,

@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 use muster_types::agent::{Login, Program};
 
 use crate::home::{self, Home, Settings};
-use crate::{Error, nodes, service, variable};
+use crate::{Error, given_authority, nodes, service, variable};
 
 const UNIT: &str = "/etc/systemd/system/muster-agent.service";
 const ENABLED: &str = "/etc/systemd/system/multi-user.target.wants/muster-agent.service";
@@ -53,7 +53,7 @@ pub fn run(when: When) -> Result<(), Error> {
             .split(',')
             .map(str::to_owned)
             .collect(),
-        ca_sha256: variable("MUSTER_CA_SHA256"),
+        authorities: given_authority(),
         login: Login {
             machine: variable("MUSTER_MACHINE"),
             secret: hex::encode(rand::random::<[u8; 32]>()),

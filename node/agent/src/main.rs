@@ -15,7 +15,7 @@ use std::path::Path;
 use std::process::ExitCode;
 use std::time::Duration;
 
-use muster_types::agent::{REPORT_PATH, Reply, Report};
+use muster_types::agent::{Authorities, REPORT_PATH, Reply, Report};
 
 use install::When;
 use nodes::Nodes;
@@ -81,8 +81,15 @@ fn roughly(time: Duration) -> Duration {
     time.mul_f32(rand::random_range(0.75..1.25))
 }
 
+fn given_authority() -> Authorities {
+    Authorities {
+        ca_sha256: variable("MUSTER_CA_SHA256"),
+        next_ca_sha256: None,
+    }
+}
+
 fn discover(card: &str) -> Result<(), Error> {
-    let mut nodes = Nodes::new(&variable("MUSTER_NODES"), &variable("MUSTER_CA_SHA256"))?;
+    let mut nodes = Nodes::new(&variable("MUSTER_NODES"), given_authority())?;
     let (root, switches) = (Path::new("/"), lldp::Listener::start());
     let mut report = Report {
         mac: hardware::text(root.join("sys/class/net").join(card).join("address")),
@@ -94,7 +101,15 @@ fn discover(card: &str) -> Result<(), Error> {
     loop {
         hardware::refresh(root, &mut report.hardware);
         switches.fill_in(root, &mut report.hardware);
-        let (line, secs) = match nodes.post::<Reply>(REPORT_PATH, &shortened(&report)) {
+        let reply = nodes.post::<Reply>(REPORT_PATH, &shortened(&report));
+        if let Some(authorities) = reply
+            .as_ref()
+            .ok()
+            .and_then(|reply| reply.authorities.clone())
+        {
+            nodes.trust(authorities);
+        }
+        let (line, secs) = match reply {
             Ok(reply) if reply.restart => {
                 println!("MUSTER-RESTART {}", reply.say);
                 return Ok(());

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use muster_common::tls::{ServerChain, Trust, Verifier, algorithms, crypto};
-use muster_types::agent::{HOLD_SECS, Login, MESSAGE_MAX};
+use muster_types::agent::{Authorities, HOLD_SECS, Login, MESSAGE_MAX};
 use rustls::client::verify_server_cert_signed_by_trust_anchor;
 use rustls::crypto::ring;
 use rustls::pki_types::pem::PemObject as _;
@@ -37,14 +37,14 @@ const PROGRAM_MAX: usize = 64 << 20;
 pub struct Nodes {
     /// The one that answered last is first.
     addresses: Vec<SocketAddr>,
-    ca_sha256: String,
+    authorities: Authorities,
     tls: Option<Arc<ClientConfig>>,
     /// Further lines for the head of each request.
     headers: String,
 }
 
 impl Nodes {
-    pub fn new(urls: &str, ca_sha256: &str) -> Result<Self, String> {
+    pub fn new(urls: &str, authorities: Authorities) -> Result<Self, String> {
         let addresses = urls
             .split(',')
             .map(|it| it.trim_start_matches("https://").parse())
@@ -53,10 +53,17 @@ impl Nodes {
             addresses.map_err(|_| "MUSTER_NODES must have URLs such as https://192.0.2.11:8092")?;
         Ok(Self {
             addresses,
-            ca_sha256: ca_sha256.to_owned(),
+            authorities,
             tls: None,
             headers: String::new(),
         })
+    }
+
+    /// Trusts these CAs from the next call on.
+    pub fn trust(&mut self, authorities: Authorities) {
+        if self.authorities != authorities {
+            (self.authorities, self.tls) = (authorities, None);
+        }
     }
 
     pub fn logged_in(self, Login { machine, secret }: &Login) -> Self {
@@ -139,6 +146,10 @@ impl Nodes {
                 Err(error) => worst = Some(format!("{address}: {error}")),
             }
             self.addresses.rotate_left(1);
+            // The nodes may have switched to the next CA.
+            if self.authorities.next_ca_sha256.is_some() {
+                self.tls = None;
+            }
         }
         Err(worst.unwrap_or_default())
     }
@@ -155,8 +166,9 @@ impl Nodes {
             &[],
             64 << 10,
         )?;
-        if sha256(&pem) != self.ca_sha256 {
-            return Err("this node belongs to another cluster".into());
+        let (digest, trusted) = (sha256(&pem), &self.authorities);
+        if digest != trusted.ca_sha256 && Some(digest) != trusted.next_ca_sha256 {
+            return Err("this node belongs to another cluster, or the cluster has a new CA; then run `muster machines enroll` again".into());
         }
         let mut authority = RootCertStore::empty();
         authority.add(CertificateDer::from_pem_slice(&pem)?)?;

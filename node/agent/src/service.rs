@@ -100,7 +100,7 @@ pub fn run() -> Result<(), Error> {
 pub fn nodes(settings: &Settings) -> Result<Nodes, Error> {
     let mut urls = settings.nodes.clone();
     rand::seq::SliceRandom::shuffle(urls.as_mut_slice(), &mut rand::rng());
-    Ok(Nodes::new(&urls.join(","), &settings.ca_sha256)?.logged_in(&settings.login))
+    Ok(Nodes::new(&urls.join(","), settings.authorities.clone())?.logged_in(&settings.login))
 }
 
 pub fn enroll(nodes: &mut Nodes, settings: &mut Settings) -> Result<(), Error> {
@@ -190,6 +190,7 @@ impl Service {
             enroll(&mut nodes, &mut settings)?;
             try_to_save(&file, &settings);
         }
+        self.call.authorities = Some(settings.authorities.clone());
         let mut in_vain = 0;
         loop {
             if let Some(running) = Running::find(&self.home) {
@@ -220,6 +221,15 @@ impl Service {
                 }
             } else if answer.reboot {
                 reboot(&mut nodes, answer.reboot_ticket)?;
+            } else if let Some(authorities) = answer.authorities {
+                settings = Settings {
+                    authorities: authorities.clone(),
+                    ..home::read(&file)?
+                };
+                // The nodes must not count on a CA that a restart would lose.
+                home::write(&file, &settings)?;
+                nodes.trust(authorities.clone());
+                self.call.authorities = Some(authorities);
             } else if let Some(program) = answer.program {
                 // All agents hear of it at once.
                 sleep(SPREAD.mul_f32(rand::random()));

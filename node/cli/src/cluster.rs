@@ -7,10 +7,12 @@ use muster_client::{Call, Payload};
 use muster_types::cluster::{
     CONFIRM_NODE_OFF, CORRECT_TIME, CREATE_JOIN_TOKEN, Cluster, ClusterNode, END_DRAIN,
     GET_CLUSTER, NewJoinToken, NodeChoice, Nothing, RENEW_CERTIFICATES, REPLACE_NODE,
-    REVOKE_JOIN_TOKENS, ROTATE_KEYS, RemovedNode, Replacement, ServiceAddress, TRANSFER_LEADERSHIP,
+    REVOKE_JOIN_TOKENS, ROTATE_KEYS, RemovedNode, Replacement, Room, ServiceAddress,
+    TRANSFER_LEADERSHIP,
 };
 use serde_json::json;
 
+use super::ca_rotation::{self, RotateCa};
 use super::drill::DrillCommand;
 use super::duration::duration;
 use super::output::{aligned, table};
@@ -75,11 +77,18 @@ pub enum ClusterCommand {
         /// Name or id of the node [default: all nodes, one after the other].
         node: Option<String>,
     },
-    /// Seal all secrets with a new key, and delete the older keys.
+    /// Replace the keyring, encrypt all secrets with a new key, and delete the older keys.
     ///
     /// The command is refused while a machine is being installed, because that machine's token
     /// would become invalid.
     RotateKeys,
+    /// Replace the CA of the cluster, without an outage.
+    ///
+    /// The command adds a new CA, and waits until all nodes and agents have it. Then the nodes take
+    /// certificates of it, and the old CA is dropped. If it stops before that, run it again.
+    /// Afterwards people log in again, and join tokens are revoked. After a disk is lost, run
+    /// `rotate-keys` too, and change the passphrase of backups.
+    RotateCa(RotateCa),
     /// Prepare a node for a stop: it hands over leadership and takes no new work.
     ///
     /// The node still does what no other node can do, and finishes its running transfers.
@@ -166,6 +175,7 @@ pub async fn run(context: &Context, command: ClusterCommand) -> Result<(), Error
             let call = Call::to(&ROTATE_KEYS, &[]).payload(Payload::Json(json!({})));
             printer.object(&client.json(call).await?)
         }
+        ClusterCommand::RotateCa(flags) => ca_rotation::run(context, flags).await,
         ClusterCommand::CorrectTime => {
             let call = Call::to(&CORRECT_TIME, &[]).body(&Nothing {});
             printer.object(&client.json(call).await?)
@@ -245,7 +255,7 @@ fn holder_lines(status: &ServiceAddress) -> String {
 fn for_people(status: &Cluster) -> String {
     let mut nodes = status.nodes.iter().map(|node| &node.identity);
     let leader = nodes.find(|node| Some(node.id) == status.leader);
-    let columns = [
+    let mut columns = vec![
         "id",
         "name",
         "address",
@@ -259,6 +269,16 @@ fn for_people(status: &Cluster) -> String {
         "version",
         "fault",
     ];
+    if !status.rooms.is_empty() {
+        columns.push("room");
+    }
+    if status
+        .nodes
+        .iter()
+        .any(|node| node.identity.witness.is_some())
+    {
+        columns.push("witness");
+    }
     let minority = match &status.minority_since {
         Some(since) => format!(
             "\nminority mode since {since}: this node writes nothing; {}",
@@ -271,15 +291,27 @@ fn for_people(status: &Cluster) -> String {
     };
     let addresses: String = status.service_addresses.iter().map(holder_lines).collect();
     format!(
-        "cluster {}  leader {}  revision {}  quorum {}{minority}{addresses}\n\n{}{}{}",
+        "cluster {}  leader {}  revision {}  quorum {}{minority}{addresses}\n\n{}{}{}{}",
         status.cluster_id.as_deref().unwrap_or("none"),
         leader.map_or("none", |node| &node.name),
         status.revision,
         if status.quorum { "yes" } else { "no" },
         table(&status.nodes, &columns),
         health_lines(&status.nodes),
+        room_lines(&status.rooms),
         latency_lines(status),
     )
+}
+
+fn room_lines(rooms: &[Room]) -> String {
+    let rows = rooms.iter().map(|room| {
+        let verdict = match &room.problem {
+            None => "the site survives its loss, with all files".to_owned(),
+            Some(problem) => format!("the site does NOT survive its loss: {problem}"),
+        };
+        vec![format!("room {}:", room.name), verdict]
+    });
+    paragraph(rows.collect())
 }
 
 /// The sync time and the round trips of each node, and then the warnings.

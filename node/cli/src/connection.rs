@@ -86,6 +86,9 @@ pub struct Connection {
     /// their names, separated by commas, or '*' for all.
     #[arg(long, global = true, value_name = "MACHINES", value_delimiter = ',')]
     pub override_in_use: Vec<String>,
+    /// Upload files although only one node or one room can store them now.
+    #[arg(long, global = true)]
+    pub accept_single_copy: bool,
     /// Print answers in this format.
     #[arg(
         short,
@@ -180,7 +183,9 @@ impl Connection {
             }
         };
         let client = Client::new(target, self.credentials(), self.timeout)?;
-        Ok(client.overriding(&self.override_in_use))
+        Ok(client
+            .overriding(&self.override_in_use)
+            .accepting_single_copy(self.accept_single_copy))
     }
 
     /// The token, or else the password.

@@ -11,6 +11,7 @@ mod arguments;
 mod artifacts;
 mod audit;
 pub mod backup;
+mod ca_rotation;
 mod certificates;
 mod cluster;
 mod command;

@@ -13,7 +13,8 @@ use muster_types::values::Raw;
 
 use crate::context_store::{Site, Store};
 use crate::{Error, confirm};
-use authority::{Authority, Fingerprint};
+pub use authority::Authority;
+use authority::Fingerprint;
 
 const HOW_TO_CHECK: &str = "To see the true fingerprint, run this on a node:\n  \
     sudo openssl x509 -noout -fingerprint -sha256 -in /var/lib/muster/ca.pem\n\
@@ -197,6 +198,6 @@ pub fn changed(name: &str, details: &str) -> String {
         "THE CA HAS CHANGED: it is not the one that context `{name}` trusts\n{details}\
          Somebody may be intercepting the connection. {HOW_TO_CHECK}\n\
          If the node is still starting, try again. If this is another site, log in with another --context.\n\
-         If the cluster was created anew or got a certificate of your company, run `muster context remove {name}` and log in again."
+         If the cluster was created anew, has replaced its CA or got a certificate of your company, run `muster context remove {name}` and log in again."
     )
 }

@@ -19,6 +19,9 @@ const DEBIAN_LOADER_DIR: &str = "/usr/lib/ipxe";
 /// Where the RHEL family has it.
 const RHEL_LOADER_DIR: &str = "/usr/share/ipxe";
 
+/// The most characters in the name of a room.
+const ROOM_NAME_MAX: usize = 63;
+
 /// `muster serve`.
 #[derive(Clone, Debug, Args, Serialize)]
 pub struct ServeOptions {
@@ -39,6 +42,14 @@ pub struct ServeOptions {
     /// until the file has a token.
     #[arg(long, value_name = "FILE", env = "MUSTER_JOIN_TOKEN_FILE")]
     pub join_token_file: Option<PathBuf>,
+    /// Join as a witness: it votes and has all data but the artifacts, and serves no machines. A
+    /// member stays what it has joined as.
+    #[arg(long, env = "MUSTER_WITNESS", value_parser = FalseyValueParser::new())]
+    pub witness: bool,
+    /// Say that the node is in this room. Uploads then go to two rooms, and `muster cluster status`
+    /// says whether the site survives the loss of each.
+    #[arg(long, value_name = "NAME", env = "MUSTER_ROOM", value_parser = room_name)]
+    pub room: Option<String>,
     /// Give the node this name in the cluster [default: the hostname].
     #[arg(long, value_name = "NAME", env = "MUSTER_NODE_NAME")]
     pub node_name: Option<String>,
@@ -153,6 +164,20 @@ pub struct ServeOptions {
     /// With `--backup-dir`, include the contents of all artifacts.
     #[arg(long, env = "MUSTER_BACKUP_ARTIFACTS", value_parser = FalseyValueParser::new())]
     pub backup_artifacts: bool,
+    /// With `--backup-dir`, run this shell command after each verified backup, for example to copy it
+    /// off the site. It gets the file as $1 and as $MUSTER_BACKUP_FILE.
+    #[arg(
+        long,
+        value_name = "COMMAND",
+        env = "MUSTER_BACKUP_COMMAND",
+        hide_env_values = true
+    )]
+    // It may contain credentials, so the API does not show it.
+    #[serde(skip)]
+    pub backup_command: Option<String>,
+    /// Stop the backup command after this long, and count it as failed.
+    #[arg(long, value_name = "TIME", env = "MUSTER_BACKUP_COMMAND_TIMEOUT", default_value = "6h", value_parser = duration)]
+    pub backup_command_timeout: Duration,
     /// Log from this level up: error, warn, info, debug or trace. Targets can have levels of their
     /// own, as in `info,muster::boots=warn`.
     #[arg(
@@ -203,7 +228,30 @@ fn backups_to_keep(typed: &str) -> Result<NonZeroUsize, &'static str> {
     typed.parse().map_err(|_| hint)
 }
 
+/// Letter case does not tell rooms apart. A variable may be set to nothing.
+fn room_name(typed: &str) -> Result<String, String> {
+    let name = typed.trim().to_lowercase();
+    let is_allowed = |letter: char| letter.is_alphanumeric() || " -_.".contains(letter);
+    if name.chars().count() > ROOM_NAME_MAX || !name.chars().all(is_allowed) {
+        return Err(format!(
+            "write up to {ROOM_NAME_MAX} letters, digits, spaces, dots, hyphens and underscores"
+        ));
+    }
+    Ok(name)
+}
+
 impl ServeOptions {
+    /// The options of a witness, which serves on no interface.
+    #[must_use]
+    pub fn of_witness(&self) -> Self {
+        Self {
+            witness: true,
+            dhcp_interfaces: "none".to_owned(),
+            dns_interfaces: "none".to_owned(),
+            ..self.clone()
+        }
+    }
+
     /// The directory from which loaders are served.
     pub fn effective_loader_dir(&self) -> PathBuf {
         let is_unused_default =

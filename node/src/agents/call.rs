@@ -8,11 +8,14 @@ use axum::Json;
 use axum::extract::{Request, State as Shared};
 use muster_api::server::Linger;
 use muster_render::template::nodes_for;
+use muster_site::ca_rotation::{self, AgentId};
 use muster_storage::command::JobCommand;
 use muster_storage::model::{self, AgentProcess, Environment, RunPhase};
 use muster_storage::state::AgentAction;
 use muster_storage::{Revision, State};
-use muster_types::agent::{Answer, Call, HOLD_SECS, PIECE_MAX, Program, Progress, Ticket};
+use muster_types::agent::{
+    Answer, Authorities, Call, HOLD_SECS, PIECE_MAX, Program, Progress, Ticket,
+};
 use uuid::Uuid;
 
 use super::{Agents, Claim, Refusal, hosts, in_time, peer_of, read, script, secrets};
@@ -40,7 +43,7 @@ pub(super) async fn answer(
         agents.check_quorum()?;
         hosts::check(&agents, claim, &call.host, peer).await?;
     }
-    agents.calls.note(claim.machine);
+    note_call(&agents, claim, &call);
     if let Some(progress) = call.running {
         return follow(&agents, claim.machine, environment, &progress).map(Json);
     }
@@ -67,8 +70,11 @@ pub(super) async fn answer(
     {
         return Ok(Json(answer));
     }
-    let news = news(&agents, claim.machine, &call, peer);
-    if news.program.is_none() {
+    let news = Answer {
+        authorities: other_authorities(&agents, &call).await?,
+        ..news(&agents, claim.machine, &call, peer)
+    };
+    if news.program.is_none() && news.authorities.is_none() {
         // The machine may lose power meanwhile. So a held call never gets work: the agent proves that it lives by
         // calling again.
         let room = Arc::clone(&agents.room)
@@ -97,6 +103,17 @@ pub(super) async fn answer(
         });
     }
     Ok(Json(news))
+}
+
+fn note_call(agents: &Agents, claim: Claim, call: &Call) {
+    let agent = AgentId {
+        machine: claim.machine,
+        credential: claim.secret,
+    };
+    let saved = call.authorities.as_ref();
+    let next_ca = saved.and_then(|saved| saved.next_ca_sha256.as_ref()?.parse().ok());
+    agents.calls.note(claim.machine);
+    agents.calls.note_next_ca(agent, next_ca);
 }
 
 /// Takes the log of a script that the agent of `worker` is running, perhaps for another machine.
@@ -135,6 +152,19 @@ fn follow(
         pause_millis: cluster.read(State::running_steps) as u64 * 1000 / LOG_CALLS_MAX,
         ..Answer::default()
     })
+}
+
+/// The CAs of the cluster, if the agent has saved others.
+async fn other_authorities(agents: &Agents, call: &Call) -> Result<Option<Authorities>, Refusal> {
+    let news = |state: &State| {
+        let saved = call.authorities.as_ref()?;
+        ca_rotation::authorities(state).filter(|present| present != saved)
+    };
+    if agents.cluster.read(news).is_none() {
+        return Ok(None);
+    }
+    // A node that is behind would take the new CA away from the agent.
+    in_time(agents.cluster.read_linear(news)).await
 }
 
 /// What an agent with nothing to do is told: the nodes, and another build if there is one.

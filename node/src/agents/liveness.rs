@@ -1,12 +1,14 @@
 //! When each agent last called this node. This is only in memory, and other nodes ask for it.
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use muster_raft::Cluster;
-use muster_site::liveness::Heard;
+use muster_site::ca_rotation::{AgentId, AgentsWithCa};
+use muster_site::liveness::{Heard, SILENCE_SECS};
 use muster_storage::NodeId;
+use muster_storage::model::Sha256;
 use parking_lot::Mutex;
 use uuid::Uuid;
 
@@ -23,6 +25,8 @@ pub struct Calls(Arc<Mutex<Memory>>);
 #[derive(Default)]
 struct Memory {
     last: HashMap<Uuid, Instant>,
+    /// When each agent last called, and the digest of the next CA that it had saved then.
+    next_cas: BTreeMap<AgentId, (Instant, Option<Sha256>)>,
     /// The live peers. None without a quorum.
     peers: Option<Vec<NodeId>>,
     /// Since when they are the same. After a change, agents need time to find another node.
@@ -33,6 +37,27 @@ impl Calls {
     /// Notes that the agent of a machine has called.
     pub fn note(&self, machine: Uuid) {
         self.0.lock().last.insert(machine, Instant::now());
+    }
+
+    /// Notes which CA an agent has saved beside the present one.
+    pub fn note_next_ca(&self, agent: AgentId, next_ca: Option<Sha256>) {
+        self.0
+            .lock()
+            .next_cas
+            .insert(agent, (Instant::now(), next_ca));
+    }
+
+    /// The agents that have saved a CA, and the others that have called lately.
+    pub fn with_ca(&self, ca_sha256: &str) -> AgentsWithCa {
+        let (wanted, mut agents) = (ca_sha256.parse().ok(), AgentsWithCa::default());
+        for (agent, (at, saved)) in &self.0.lock().next_cas {
+            if saved.is_some() && *saved == wanted {
+                agents.having.insert(*agent);
+            } else if at.elapsed().as_secs() < SILENCE_SECS {
+                agents.lacking.insert(*agent);
+            }
+        }
+        agents
     }
 
     /// What this node has heard, of one machine or of all.
@@ -80,8 +105,10 @@ impl Calls {
 
     fn tidy(&self, cluster: &Cluster) {
         cluster.read(|state| {
-            let last = &mut self.0.lock().last;
-            last.retain(|machine, _| state.machine_with_uuid(*machine).is_some());
+            let exists = |machine: Uuid| state.machine_with_uuid(machine).is_some();
+            let mut memory = self.0.lock();
+            memory.last.retain(|machine, _| exists(*machine));
+            memory.next_cas.retain(|agent, _| agent.is_enrolled(state));
         });
     }
 }

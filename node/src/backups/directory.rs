@@ -67,6 +67,26 @@ impl BackupDirectory {
         Ok(self.list(now)?.pop().map(|(made, _)| made))
     }
 
+    /// The newest backup, unless this node's backup command has succeeded for it.
+    pub fn awaiting_command(&self, now: Timestamp) -> Result<Option<PathBuf>, DirectoryError> {
+        // Without a readable note, the command only runs once more.
+        let done = fs::read_to_string(self.command_note()).unwrap_or_default();
+        let newest = self.list(now)?.pop().map(|(_, path)| path);
+        Ok(newest.filter(|path| path.file_name() != Some(done.as_ref())))
+    }
+
+    /// Notes that this node's backup command has succeeded for a backup.
+    pub fn note_command_done(&self, backup: &Path) -> Result<(), DirectoryError> {
+        let (note, name) = (self.command_note(), backup.file_name().unwrap_or_default());
+        muster_common::file::replace(&note, name.as_encoded_bytes(), 0o600)
+            .map_err(failed("write", &note))
+    }
+
+    fn command_note(&self) -> PathBuf {
+        self.dir
+            .join(format!(".{}{}.command-done", self.prefix, self.node))
+    }
+
     /// Begins a backup, in the place of one that a crash has left unfinished. Only its owner can read it.
     pub fn create_partial(&self) -> Result<PartialBackup, DirectoryError> {
         let path = self

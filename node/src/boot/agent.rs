@@ -27,9 +27,6 @@ const PATIENCE: Duration = Duration::from_secs(10);
 /// The least time between two writes for one agent, and the longest while it waits, in seconds.
 const WRITE_SECS: (u64, u64) = (2, 24 * 3600);
 
-/// How many reports a cluster should get in a second, and the shortest and longest pause of an agent in seconds.
-const PACE: (usize, u64, u64) = (100, 2, 120);
-
 pub(super) async fn answer(Shared(cluster): Shared<Cluster>, request: Request) -> Response {
     let (head, body) = request.into_parts();
     let report = match read_body(body, REPORT_MAX, PATIENCE).await {
@@ -57,10 +54,14 @@ pub(super) async fn answer(Shared(cluster): Shared<Cluster>, request: Request) -
     let machine = cluster.read(|state| Some(state.machine_with_mac(mac)?.uuid));
     let has_token = machine.is_some_and(|it| machine_token::is_good(&cluster, it, &report.token));
     let now = cluster.now();
-    let (reply, write) = match cluster.read(|state| decide(state, sighting, has_token, now)) {
+    let (mut reply, write) = match cluster.read(|state| decide(state, sighting, has_token, now)) {
         Ok(decision) => decision,
         Err(why) => return refusal(StatusCode::FORBIDDEN, why),
     };
+    // A node that is behind would take the new CA away from the agent.
+    if cluster.caught_up_once() && !cluster.is_left_behind() {
+        reply.authorities = cluster.read(muster_site::ca_rotation::authorities);
+    }
     if let Some((actor, command)) = write {
         let proposal = Proposal {
             actor,
@@ -121,10 +122,7 @@ fn decide(
         None if subnet.is_some_and(|it| it.discovery) => of_unknown(state, sighting, now),
         None => (restart("discovery is off on this subnet"), None),
     };
-    let (per_second, least, most) = PACE;
-    let pause = u64::try_from(state.agents() / per_second)
-        .unwrap_or(most)
-        .clamp(least, most);
+    let pause = muster_types::agent::report_pause_secs(state.agents());
     reply.again_secs = if write.is_some() { 1 } else { pause };
     Ok((reply, write))
 }

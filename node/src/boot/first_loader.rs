@@ -101,7 +101,7 @@ impl FirstLoader {
             return LoaderSource::ThisNode;
         }
         let peers = state
-            .members()
+            .servers()
             .filter(|member| member.id != files.node && (files.live)(member.id))
             .filter(|member| artifact.is_none_or(|sha256| (files.holds)(member.id, &sha256)));
         LoaderSource::Peers(peers.collect())

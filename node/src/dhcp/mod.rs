@@ -92,7 +92,7 @@ impl Options {
     pub fn serves_firmware_at(&self, state: &State, virtual_ip: IpAddr) -> bool {
         let has_usual_ports = self.tftp_port == 69
             && state
-                .members()
+                .servers()
                 .all(|member| member.boot_port == self.boot_port);
         has_usual_ports && self.service_addresses.is_held(virtual_ip)
     }

@@ -289,7 +289,7 @@ impl Lookup<'_> {
 
     /// The names of the nodes in a zone.
     fn servers(&self, zone: &Zone) -> impl Iterator<Item = Name> {
-        let nodes = self.state.members();
+        let nodes = self.state.servers();
         nodes.filter_map(move |it| name(&zone.name_of_node(it)))
     }
 

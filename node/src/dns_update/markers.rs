@@ -55,9 +55,9 @@ pub fn is_marker(data: &RData) -> bool {
 }
 
 impl Owner {
-    /// A restore gives a cluster a new id, but keeps its CA.
-    pub fn new(ca_pem: &str, zone: &str) -> Self {
-        let mut digest = hex::encode(Sha256::digest(format!("{ca_pem}\n{zone}")));
+    /// A restore gives a cluster a new id, and a rotation a new CA. Both keep the digest of its site.
+    pub fn new(site: muster_storage::model::Sha256, zone: &str) -> Self {
+        let mut digest = hex::encode(Sha256::digest(format!("{site}\n{zone}")));
         digest.truncate(16);
         Self(format!("{OWNER_PREFIX}{digest}"))
     }

@@ -61,7 +61,8 @@ pub async fn run(cluster: Cluster, settings: Zone, status: SharedStatus) {
         }
         sleep(RETRY_MIN).await;
     };
-    let owner = Owner::new(&cluster.ca_pem(), &settings.name);
+    let site = cluster.read(|state| Some(state.cluster()?.site_digest()));
+    let owner = Owner::new(site.unwrap_or_default(), &settings.name);
     let mut reconciler = Reconciler::new(connection, owner, settings.ttl());
     let starts = cluster.read(|state| starting_points(state, &settings.name));
     reconciler.queue.extend(starts);

@@ -45,7 +45,7 @@ pub struct Access {
 impl Access {
     /// The facts as this node has them.
     pub fn of(cluster: &Cluster, now: Timestamp) -> Self {
-        let placement = cluster.placement();
+        let placement = cluster.journal_placement();
         cluster.read(|state| {
             let unused = state.all::<Certificate>().filter_map(|it| {
                 Some((it.name.clone(), certificates::why_unused(state, it, now)?))

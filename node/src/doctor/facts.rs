@@ -51,6 +51,12 @@ pub struct ClusterFacts {
     pub leader: Option<String>,
     /// All members.
     pub members: Vec<Member>,
+    /// Whether a rotation of the CA has begun, and is not finished.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub rotating_ca: bool,
+    /// The rooms that nodes have named.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub rooms: Vec<muster_types::cluster::Room>,
     /// Subnets on which somebody is served.
     pub subnets: Vec<Subnet>,
     /// IPv6 subnets on which somebody is served.
@@ -102,6 +108,12 @@ pub struct Member {
     pub live: bool,
     /// Whether it votes.
     pub voter: bool,
+    /// Whether it is a witness.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub witness: bool,
+    /// Its room.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub room: Option<String>,
     /// Whether it is about to stop.
     pub draining: bool,
     /// Log entries by which it is behind.

@@ -37,7 +37,9 @@ pub fn look(
         ..Host::default()
     };
     look_at_data(data_dir, &mut host);
-    look_at_loaders(&loader_dir, chosen, &mut host);
+    if !options.witness {
+        look_at_loaders(&loader_dir, chosen, &mut host);
+    }
     host
 }
 
@@ -59,6 +61,10 @@ fn wanted(options: &ServeOptions) -> Vec<Wanted> {
         tcp("peer link", options.peer_port),
         udp("TFTP", options.tftp_port),
     ];
+    if options.witness {
+        wanted.retain(|wanted| [options.api_port, options.peer_port].contains(&wanted.port));
+        return wanted;
+    }
     if options.dhcp_interfaces.trim() != "none" {
         wanted.push(udp("DHCP", options.dhcp_port));
         wanted.push(udp("proxyDHCP", options.proxy_dhcp_port));

@@ -75,10 +75,10 @@ pub fn served(state: &State, most: usize) -> Vec<ServedSubnet6> {
     let has_forwarders = super::dns::has_forwarders(state);
     let facts = |subnet: &Subnet6| {
         let servers = state
-            .members()
+            .servers()
             .filter_map(|member| Some((member.name.clone(), member.address6_in(&subnet.cidr)?)));
         let sources = state
-            .members()
+            .servers()
             .filter_map(|member| state.node_address6(member, subnet.cidr.network()))
             .chain(subnet.service_address);
         ServedSubnet6 {

@@ -21,6 +21,7 @@ mod loaders;
 mod machines;
 mod node;
 mod objects;
+mod rooms;
 mod routers;
 mod service_addresses;
 mod sightings;
@@ -33,6 +34,7 @@ pub fn judge(site: &Site) -> Vec<Finding> {
     if let Some(cluster) = &site.cluster {
         findings.extend(cluster::findings(cluster, &site.nodes));
         findings.extend(health::findings(cluster, &site.nodes));
+        findings.extend(rooms::findings(cluster));
         findings.extend(backups::findings(site));
         findings.extend(service_addresses::findings(cluster));
         findings.extend(dns::of_cluster(cluster));

@@ -92,7 +92,7 @@ impl Inspector {
             }),
             certificate_days: end.map(|end| days(now, end)),
             links: self.without_admitted_servers(links),
-            ipv6: Some(NodeIpv6 {
+            ipv6: (!self.options.witness).then(|| NodeIpv6 {
                 routers,
                 ..NodeIpv6::look(self.dhcp.interfaces(), self.dhcp6.status())
             }),
@@ -238,6 +238,8 @@ impl Inspector {
                 .iter()
                 .map(|node| member(&self.cluster, node))
                 .collect(),
+            rotating_ca: self.cluster.read(State::is_rotating_ca),
+            rooms: muster_site::view::rooms(&self.cluster),
             broken_paths: status.broken_paths.clone(),
             blocked: self.cluster.reservation_warnings(),
             minority_dhcp: (!status.quorum).then(|| self.cluster.dhcp_without_quorum().to_owned()),
@@ -280,6 +282,8 @@ fn member(cluster: &Cluster, node: &muster_raft::NodeStatus) -> Member {
         address: Some(node.address),
         live: node.live,
         voter: node.role == Role::Voter,
+        witness: node.witness,
+        room: node.room.clone(),
         draining: node.draining,
         lag: node.lag.unwrap_or_default(),
         fault: node.fault.clone(),

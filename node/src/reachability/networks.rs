@@ -42,13 +42,13 @@ pub fn of(state: &State, is_live: impl Fn(NodeId) -> bool) -> Vec<BootNetwork> {
     let ipv6 = state.all::<Subnet6>().map(|subnet| IpNet::V6(subnet.cidr));
     let is_attached = |cidr: &IpNet| {
         state
-            .members()
+            .servers()
             .any(|member| address_in(member, Some(*cidr)).is_some())
     };
     let network = |cidr| BootNetwork {
         cidr,
         nodes: state
-            .members()
+            .servers()
             .filter(|member| is_live(member.id))
             .filter_map(|member| Some((member.id, address_in(member, cidr)?)))
             .collect(),

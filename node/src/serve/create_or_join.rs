@@ -112,6 +112,8 @@ fn cluster_options(
         api_port: options.api_port,
         boot_port: options.boot_port,
         version: env!("CARGO_PKG_VERSION").to_owned(),
+        witness: options.witness,
+        room: options.room.clone().filter(|room| !room.is_empty()),
         start,
         timing: timing(options),
         limits: Limits::default(),

@@ -16,9 +16,6 @@ pub(super) fn make_data_dir(dir: &Path) -> Result<(), Error> {
 
 /// Writes a file so that it is complete or does not exist.
 pub(super) fn write_file(path: &Path, contents: &[u8], mode: u32) -> Result<(), Error> {
-    use std::os::unix::fs::PermissionsExt as _;
     muster_common::file::replace(path, contents, mode)
-        // The process's mask must not take away what others are to read.
-        .and_then(|()| std::fs::set_permissions(path, std::fs::Permissions::from_mode(mode)))
         .map_err(system(format!("cannot write {}", path.display())))
 }

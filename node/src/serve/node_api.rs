@@ -74,6 +74,9 @@ impl NodeApi {
             Question::Agents { machine } => Ok(muster_types::values::to_json(
                 &self.agent_calls.heard(machine),
             )),
+            Question::AgentsWithCa { ca_sha256 } => Ok(muster_types::values::to_json(
+                &self.agent_calls.with_ca(&ca_sha256),
+            )),
             Question::UnknownMachines => {
                 Ok(muster_types::values::to_json(&self.unknown_machines()))
             }

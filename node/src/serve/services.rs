@@ -107,6 +107,33 @@ pub fn start(
         services.spawn(stopped.map(|_| Ok(())));
     }
 
+    if !options.witness {
+        serve_machines(
+            &mut services,
+            cluster,
+            options,
+            settings,
+            dhcp,
+            recorder,
+            stop,
+        );
+    }
+    Services {
+        tasks: services,
+        addresses: service_addresses,
+    }
+}
+
+/// Starts HTTP boot, TFTP and DHCP.
+fn serve_machines(
+    services: &mut JoinSet<Result<(), Error>>,
+    cluster: &Cluster,
+    options: &ServeOptions,
+    settings: &Settings,
+    dhcp: dhcp::Server,
+    recorder: Recorder,
+    stop: &CancellationToken,
+) {
     let isos = boot::Isos::default();
     let boot_options = boot::Options {
         isos: isos.clone(),
@@ -125,15 +152,11 @@ pub fn start(
         advertise: settings.advertise,
         loader_dir: options.effective_loader_dir(),
         recorder,
-        service_addresses: service_addresses.clone(),
+        service_addresses: dhcp.service_addresses().clone(),
     };
     let tftp = tftp::serve(cluster.clone(), tftp_options, stop.clone());
     services.spawn(tftp.map_err(failed));
     services.spawn(dhcp.serve(stop.clone()).map_err(failed));
-    Services {
-        tasks: services,
-        addresses: service_addresses,
-    }
 }
 
 fn failed(error: impl std::error::Error) -> Error {

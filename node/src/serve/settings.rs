@@ -61,6 +61,9 @@ fn check_beginning(data_dir: &Path, options: &ServeOptions) -> Result<(), Error>
         (true, false) => Err(Error::Usage(
             "--found and --join cannot be used together".to_owned(),
         )),
+        (true, true) if options.witness => Err(Error::Usage(
+            "a witness cannot create a cluster; start another node with --found, and this one with --join".to_owned(),
+        )),
         (false, false) if token_file(options).is_none() => Err(unless_mounted(
             "--join needs --join-token-file FILE, with the output of `muster cluster join-token`"
                 .to_owned(),

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use muster_storage::NodeId;
-use muster_storage::model::Sha256;
+use muster_storage::model::{Artifact, Member, Sha256};
 use parking_lot::{Mutex, MutexGuard};
 use tokio::sync::Notify;
 
@@ -54,6 +54,14 @@ impl Holdings {
         word.mark = mark;
         if word.told.as_ref().is_none_or(|(told, _)| *told != mark) {
             self.news.notify_one();
+        }
+    }
+
+    /// A peer has confirmed that it holds a file. Its mark would say that only a moment later.
+    pub fn confirmed(&self, peer: u64, sha256: Sha256) {
+        let mut peers = self.lock();
+        if let Some((_, held)) = peers.get_mut(&peer).and_then(|word| word.told.as_mut()) {
+            Arc::make_mut(held).insert(sha256);
         }
     }
 
@@ -193,10 +201,26 @@ impl Artifacts {
             .any(|peer| self.holds(NodeId(peer), sha256))
     }
 
-    /// Which node holds what, as far as this one knows.
-    pub fn placement(&self) -> Placement {
+    /// How many artifacts and journal files one of the `lost` nodes is known to hold, and none of the `remaining` ones.
+    pub fn count_lost(&self, lost: &[NodeId], remaining: &[NodeId]) -> usize {
+        let holdings =
+            |nodes: &[NodeId]| Vec::from_iter(nodes.iter().filter_map(|node| self.held_by(*node)));
+        let (lost, remaining) = (holdings(lost), holdings(remaining));
+        self.node.memory.read(|state| {
+            let artifacts = state.all::<Artifact>().map(|artifact| artifact.sha256);
+            let journal = state.all_journal_files().map(|file| file.sha256);
+            let is_lost = |sha256: &Sha256| {
+                let holds = |held: &Digests| held.contains(sha256);
+                !remaining.iter().any(holds) && lost.iter().any(holds)
+            };
+            artifacts.chain(journal).filter(is_lost).count()
+        })
+    }
+
+    /// What these members hold, as far as this node knows.
+    pub fn placement(&self, is_meant: impl Fn(&Member) -> bool) -> Placement {
         let members: Vec<(NodeId, String)> = self.node.memory.read(|state| {
-            let members = state.members();
+            let members = state.members().filter(|member| is_meant(member));
             members
                 .map(|member| (member.id, member.name.clone()))
                 .collect()

@@ -19,7 +19,7 @@ const RETRY: Duration = Duration::from_secs(5);
 /// Files also disappear while nothing is written.
 const LOOK: Duration = Duration::from_secs(600);
 
-/// Digests and sizes of all artifacts that the state names and this node lacks. Updates the metric.
+/// Digests and sizes of all artifacts that the state names and this node lacks. A witness lacks none. Updates the metric.
 fn missing(artifacts: &Artifacts) -> BTreeMap<Sha256, u64> {
     let named: BTreeMap<Sha256, u64> = artifacts.node.memory.read(|state| {
         state
@@ -35,6 +35,7 @@ fn missing(artifacts: &Artifacts) -> BTreeMap<Sha256, u64> {
         .note(named.keys().copied(), &artifacts.blobs.held());
     let lacking: BTreeMap<Sha256, u64> = named
         .into_iter()
+        .filter(|_| !artifacts.node.options.witness)
         .filter(|(sha, size)| match artifacts.blobs.size(sha) {
             None => true,
             Some(found) if found == *size => false,

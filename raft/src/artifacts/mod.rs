@@ -9,6 +9,7 @@ mod keep;
 mod last_copies;
 mod missing;
 mod pull;
+mod redundancy;
 mod uploads;
 mod writer;
 
@@ -17,6 +18,7 @@ pub use holdings::Placement;
 pub use keep::{Keep, Kept};
 pub use last_copies::{LastCopies, LastCopy};
 pub use pull::Arriving;
+pub use redundancy::FileKind;
 pub use uploads::{UPLOAD_KEPT, Upload, UploadNote, Uploads};
 pub use writer::ArtifactWriter;
 
@@ -34,6 +36,7 @@ use crate::wire::proto;
 use former::Former;
 use holdings::Holdings;
 use pull::Pulls;
+use redundancy::Redundancy;
 
 /// The artifacts on this node, and what it knows about other nodes' artifacts.
 pub struct Artifacts {
@@ -82,15 +85,33 @@ impl Artifacts {
         ArtifactWriter::begin(&self.blobs, &self.node.options.data_dir, size)
     }
 
-    /// Asks all live peers to hold the artifact. Resolves once a quorum of voters does, this node
+    /// Refuses an artifact before its upload, if the live nodes could keep only a single copy.
+    pub fn check_copies(&self, kind: FileKind) -> Result<(), Error> {
+        let redundancy = Redundancy::new(&self.node, kind);
+        let mut live = BTreeSet::from_iter(fetch::sources(&self.node, None));
+        live.insert(self.node.id.0);
+        // Without a quorum, accepting a single copy would not help.
+        match redundancy.has_quorum(&live) {
+            true => redundancy.check_single_copy(&live),
+            false => Ok(()),
+        }
+    }
+
+    /// Asks all live peers that store such a file to hold it. Resolves once enough of them do, this node
     /// among them. The others go on.
-    pub async fn spread(&self, sha: Sha256, size: u64) -> Result<Vec<NodeId>, Error> {
+    pub async fn spread(
+        &self,
+        sha: Sha256,
+        size: u64,
+        kind: FileKind,
+    ) -> Result<Vec<NodeId>, Error> {
         if self.blobs.size(&sha) != Some(size) {
             return Err(Error::NoSuchArtifact(sha.to_string()));
         }
-        let view = self.node.view();
+        let redundancy = Redundancy::new(&self.node, kind);
         let (sender, mut holders) = tokio::sync::mpsc::unbounded_channel();
-        for peer in fetch::sources(&self.node, None) {
+        let peers = fetch::sources(&self.node, None).into_iter();
+        for peer in peers.filter(|peer| redundancy.stores(*peer)) {
             let (node, sender) = (Arc::clone(&self.node), sender.clone());
             self.node.spawn(async move {
                 let Ok(mut link) = node.links.to(peer) else {
@@ -108,12 +129,19 @@ impl Artifacts {
         drop(sender);
         let mut held: BTreeSet<u64> = BTreeSet::from([self.node.id.0]);
         let mut full = false;
-        while !view.is_quorum(|id| held.contains(&id)) {
+        while !redundancy.is_met(&held) {
             match holders.recv().await {
                 Some((peer, proto::HoldReply { held: true, .. })) => {
                     held.insert(peer);
+                    if kind != FileKind::Record {
+                        self.holdings.confirmed(peer, sha);
+                    }
                 }
                 Some((_, reply)) => full |= reply.full,
+                None if redundancy.has_quorum(&held) => {
+                    redundancy.check_single_copy(&held)?;
+                    break;
+                }
                 None if full => return Err(Error::NoRoom),
                 None => {
                     return Err(Error::Refused(

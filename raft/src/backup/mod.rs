@@ -15,7 +15,7 @@ use muster_storage::engine::Rows;
 use muster_storage::journal::JournalFile;
 use muster_storage::journal_file::{self, OnDisk};
 use muster_storage::model::{Object, Sha256};
-use muster_storage::state::{Digest, Row};
+use muster_storage::state::{ClusterIdentity, Digest, Row};
 use prost::Message;
 use tempfile::TempDir;
 
@@ -40,7 +40,7 @@ pub fn write(
     out: impl Write,
 ) -> Result<Header, Error> {
     let blobs = &store.blobs;
-    let keys = seal::seal(secrets.sealer(), passphrase, node.cluster_id)?;
+    check_passphrase(passphrase)?;
     let writing = || Error::io("cannot write the backup");
     // The rows go on changing, so the backup is made from a copy. After a crash, the next start
     // removes the copy.
@@ -50,7 +50,9 @@ pub fn write(
     let rows = node.memory.rows();
     rows.checkpoint(&files).map_err(writing())?;
     let rows = rows.open_checkpoint(&files).map_err(writing())?;
-    let header = header(&*rows, &node.options.version)?;
+    let (header, cluster) = header(&*rows, &node.options.version)?;
+    // The key of the copy, because a rotation may be under way.
+    let keys = seal::seal(&secrets.sealer(&cluster)?, passphrase, node.cluster_id)?;
 
     let mut writer = Writer::new(out);
     let mut sections = || -> io::Result<()> {
@@ -104,8 +106,8 @@ pub fn write(
     Ok(header)
 }
 
-/// What a copy of rows is of.
-fn header(rows: &dyn Rows, version: &str) -> Result<Header, Error> {
+/// What a copy of rows is of, and its cluster record.
+fn header(rows: &dyn Rows, version: &str) -> Result<(Header, ClusterIdentity), Error> {
     let reading = || Error::io("cannot read the stored state");
     let corrupt = |what: &str| Error::Corrupt(format!("the stored state has no {what}"));
     let (mut meta, mut cluster) = (None, None);
@@ -123,17 +125,19 @@ fn header(rows: &dyn Rows, version: &str) -> Result<Header, Error> {
         found.ok_or_else(|| corrupt(name))
     };
     let digest = <[u8; 16]>::try_from(note(note::DIGEST)?).map_err(|_| corrupt("digest"))?;
-    Ok(Header {
+    let cluster = cluster.ok_or_else(|| corrupt("cluster"))?;
+    let header = Header {
         format: backup::FORMAT,
         version: version.to_owned(),
-        cluster_id: cluster.ok_or_else(|| corrupt("cluster"))?.id,
+        cluster_id: cluster.id,
         revision: meta.revision,
         applied: proto::LogId::decode(&*note(note::APPLIED)?)
             .map_err(|error| Error::Corrupt(error.to_string()))?
             .index,
         at: meta.time,
         digest: Digest(digest),
-    })
+    };
+    Ok((header, cluster))
 }
 
 /// The name of the section with a blob.

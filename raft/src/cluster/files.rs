@@ -14,7 +14,7 @@ use uuid::Uuid;
 use super::Cluster;
 use crate::Error;
 use crate::artifacts::{
-    self, Arriving, ArtifactWriter, Kept, LastCopies, Placement, Upload, UploadNote,
+    self, Arriving, ArtifactWriter, FileKind, Kept, LastCopies, Placement, Upload, UploadNote,
 };
 
 impl Cluster {
@@ -31,19 +31,49 @@ impl Cluster {
         self.parts.artifacts.writer(size)
     }
 
-    /// Has an artifact that is complete on this node copied to the others. Resolves with its holders once
-    /// they are a quorum.
+    /// Has a file of the journal or of a job that is complete on this node copied to the others. Resolves with its
+    /// holders once they are a quorum.
     ///
     /// # Errors
     /// [`Error::NoRoom`] when the disks of too many nodes are too full for it; refused when fewer than
     /// a quorum can hold it for other reasons.
     pub async fn spread(&self, sha: Sha256, size: u64) -> Result<Vec<NodeId>, Error> {
-        self.parts.artifacts.spread(sha, size).await
+        let artifacts = &self.parts.artifacts;
+        artifacts.spread(sha, size, FileKind::Record).await
     }
 
-    /// Which node holds which artifact, as far as this node knows.
+    /// As [`Cluster::spread`], for an artifact. It skips witnesses, and waits for a second node and a second room.
+    ///
+    /// # Errors
+    /// Also [`Error::SingleCopy`], unless that is accepted.
+    pub async fn spread_artifact(
+        &self,
+        sha: Sha256,
+        size: u64,
+        accepts_single_copy: bool,
+    ) -> Result<Vec<NodeId>, Error> {
+        let kind = FileKind::Artifact {
+            accepts_single_copy,
+        };
+        self.parts.artifacts.spread(sha, size, kind).await
+    }
+
+    /// Refuses an upload before its bytes are sent, if it is known that [`Cluster::spread_artifact`] would.
+    pub fn check_copies(&self, accepts_single_copy: bool) -> Result<(), Error> {
+        let kind = FileKind::Artifact {
+            accepts_single_copy,
+        };
+        self.parts.artifacts.check_copies(kind)
+    }
+
+    /// Which server holds which artifact, as far as this node knows.
     pub fn placement(&self) -> Placement {
-        self.parts.artifacts.placement()
+        self.parts.artifacts.placement(|member| !member.witness)
+    }
+
+    /// The same for the files of the journal, which witnesses hold too.
+    pub fn journal_placement(&self) -> Placement {
+        self.parts.artifacts.placement(|_| true)
     }
 
     /// Whether a blob is known to have been an artifact. No other blob is public.

@@ -5,6 +5,7 @@
 //! The old key signs for the new one, so all peers accept the new key at once, even before they
 //! have applied the member record with it. See ADR 10.
 
+mod rotation;
 mod site;
 
 pub use crate::tls::is_peer_name;
@@ -26,8 +27,8 @@ use crate::peer::PeerClient;
 use crate::requests::{self, Hints};
 use crate::secrets::Secrets;
 use crate::tls::{
-    Certificate, CertificateHolder, Credential, KeySuccession, LIFE, Names, NodeKey, api_server,
-    peer_name, peer_server,
+    Authority, Certificate, CertificateHolder, Credential, KeySuccession, LIFE, Names, NodeKey,
+    PeerTrust, api_server, peer_name, peer_server,
 };
 use crate::wire::proto;
 use site::{ToClients, other_addresses};
@@ -54,7 +55,10 @@ pub fn at_start(
     files: Option<&Files>,
     now: Timestamp,
 ) -> Result<Option<Credential>, Error> {
-    let fresh = secrets.certify(names, &key, now)?;
+    let authority = secrets.authority(NodeId(names.node))?;
+    let sign = |authority: &Authority| authority.sign(names, &key.0, now);
+    let fresh = authority.as_ref().map(sign).transpose()?;
+    let ca_pem = authority.map_or(ca_pem, |authority| authority.pem().to_owned());
     if let (Some(files), Some(fresh)) = (files, &fresh) {
         files.set_node_certificate(&fresh.pem)?;
     }
@@ -85,7 +89,10 @@ pub struct Credentials {
     secrets: Arc<Secrets>,
     /// Absent in memory.
     files: Option<Files>,
-    ca_pem: String,
+    /// What this node accepts from its peers.
+    pub trust: PeerTrust,
+    /// Held while the node follows a change of the cluster's keys.
+    following: Mutex<()>,
     /// The present key and certificate.
     pub own: Mutex<Credential>,
     /// The other addresses of this node when its certificate was last renewed.
@@ -104,24 +111,21 @@ impl Credentials {
         files: Option<&Files>,
         own: Credential,
         holder: Arc<CertificateHolder>,
+        trust: PeerTrust,
     ) -> Result<Arc<Self>, Error> {
         note_end(own.certificate.until);
         Ok(Arc::new(Self {
             node: Arc::clone(node),
             secrets: Arc::clone(secrets),
             files: files.cloned(),
-            ca_pem: own.ca_pem.clone(),
+            trust,
+            following: Mutex::default(),
             api_tls: Arc::new(api_server(ToClients::new(node, secrets, &holder))?),
             holder,
             key_hash: watch::Sender::new(own.key.hash()),
             own: Mutex::new(own),
             certified: Mutex::default(),
         }))
-    }
-
-    /// Certificate of the cluster's authority, PEM.
-    pub fn ca_pem(&self) -> &str {
-        &self.ca_pem
     }
 
     /// The server side of the API's TLS.
@@ -131,7 +135,7 @@ impl Credentials {
 
     /// The server side of the TLS between peers.
     pub fn peer_tls(&self) -> Result<ServerConfig, Error> {
-        peer_server(&self.holder, &self.ca_pem)
+        peer_server(&self.holder, &self.trust)
     }
 
     /// Hash of the present public key.
@@ -161,16 +165,18 @@ impl Credentials {
         }
     }
 
-    /// Renews the certificate if it ends soon, or names other addresses than this node has.
+    /// Renews the certificate if it ends soon, is of a former CA, or names other addresses than this node has.
     pub async fn renew_if_due(&self, now: Timestamp) -> Result<(), Error> {
         let mut own = self.own.lock().await;
+        let cluster = self.secrets.identity_for(self.node.id);
+        let has_present_ca = cluster.is_none_or(|cluster| cluster.ca_pem == own.ca_pem);
         let mut certified = self.certified.lock().await;
         let others = other_addresses(&self.node);
-        if !is_due(own.certificate.until, now) && *certified == others {
+        if !is_due(own.certificate.until, now) && *certified == others && has_present_ca {
             return Ok(());
         }
         // A node without the state cannot make a certificate, and keeps the one that it got when it joined.
-        let Some(certificate) = self.certify(&own.key, now)? else {
+        let Some((certificate, ca_pem)) = self.certify(&own.key, now)? else {
             return Ok(());
         };
         if let Some(files) = &self.files {
@@ -178,19 +184,29 @@ impl Credentials {
         }
         tracing::info!(until = ?certificate.until.map(|until| until.to_string()), "renewed the certificate");
         note_end(certificate.until);
-        own.certificate = certificate;
+        (own.certificate, own.ca_pem) = (certificate, ca_pem);
         *certified = others;
         self.holder.renew(&own)
     }
 
-    /// A certificate for a key of this node; absent before this node has the state.
-    fn certify(&self, key: &NodeKey, now: Timestamp) -> Result<Option<Certificate>, Error> {
+    /// A certificate for a key of this node, and that of its CA; absent before this node has the state.
+    fn certify(
+        &self,
+        key: &NodeKey,
+        now: Timestamp,
+    ) -> Result<Option<(Certificate, String)>, Error> {
         let node = &self.node;
         let names = Names {
             others: &other_addresses(node),
             ..node.options.names(node.cluster_id, node.id.0)
         };
-        self.secrets.certify(&names, key, now)
+        let Some(authority) = self.secrets.authority(node.id)? else {
+            return Ok(None);
+        };
+        Ok(Some((
+            authority.sign(&names, &key.0, now)?,
+            authority.pem().to_owned(),
+        )))
     }
 
     /// Has a node, this one or another, take a new key.
@@ -255,12 +271,13 @@ impl Credentials {
         let key = NodeKey::generate()?;
         let name = peer_name(self.node.cluster_id, self.node.id.0);
         let succession = own.succession.extend(&name, &own.key, &key)?;
-        let certificate = self.certify(&key, self.node.memory.now())?.ok_or_else(|| {
-            Error::Refused(
-                "this node has no data from the cluster yet, so it cannot create a certificate"
-                    .into(),
-            )
-        })?;
+        let (certificate, ca_pem) =
+            self.certify(&key, self.node.memory.now())?.ok_or_else(|| {
+                Error::Refused(
+                    "this node has no data from the cluster yet, so it cannot create a certificate"
+                        .into(),
+                )
+            })?;
         if let Some(files) = &self.files {
             files.set_succession(&succession.text())?;
             files.set_node_key(&key.pem())?;
@@ -272,7 +289,7 @@ impl Credentials {
             key,
             certificate,
             succession,
-            ca_pem: own.ca_pem.clone(),
+            ca_pem,
         };
         self.holder.replace(&own)?;
         self.key_hash.send_replace(hash);

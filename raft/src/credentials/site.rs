@@ -88,7 +88,7 @@ impl ToClients {
             others: &other_addresses(node),
             ..node.options.names(node.cluster_id, node.id.0)
         };
-        let authority = self.secrets.authority()?;
+        let authority = self.secrets.authority(node.id)?;
         authority
             .map(|it| it.sign_for_site(&names, site, &own.key, node.memory.now()))
             .transpose()

@@ -35,7 +35,27 @@ pub(super) fn no_quorum(node: &Node, view: &View) -> Health {
     if !view.is_quorum(|voter| voter == node.id.0 || node.peers.contact(voter).is_some()) {
         reason += "; if the other nodes have new addresses, restart this one with --join and one of those";
     }
+    if let Some(peer) = follower_of_stranger(node) {
+        let name = node.name_of(peer);
+        reason += &format!(
+            "; {name} follows a leader that this node does not know, so if the CA was replaced while this node was \
+             away, run `muster cluster transfer {name}` on another node"
+        );
+    }
     Health::new(HealthState::NoQuorum, reason)
+}
+
+/// A live server whose leader is no member for this node.
+fn follower_of_stranger(node: &Node) -> Option<u64> {
+    let members = node.members();
+    let follows_stranger = |peer: &u64| {
+        let leader = node
+            .peers
+            .live_contact(*peer)
+            .map_or(0, |contact| contact.status.leader);
+        leader != 0 && members.iter().all(|member| member.0 != leader) && !node.is_witness(*peer)
+    };
+    members.iter().map(|member| member.0).find(follows_stranger)
 }
 
 fn why_silent(node: &Node, peer: u64) -> String {

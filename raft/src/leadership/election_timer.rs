@@ -34,6 +34,7 @@ struct ElectionSample {
     live_voters: usize,
     /// The live voters that stand before this node.
     rank: u32,
+    is_witness: bool,
     latency: Latency,
 }
 
@@ -77,7 +78,11 @@ impl ElectionTimer {
             };
         }
         // Another voter may have got one more heartbeat, and refuses until its own lease has ended.
-        let delay = Duration::from_millis(self.timing.heartbeat) + STAGGER * sample.rank;
+        let mut delay = Duration::from_millis(self.timing.heartbeat) + STAGGER * sample.rank;
+        if sample.is_witness {
+            // Long enough for the request of another candidate to arrive first.
+            delay += lease / 2 + latency.for_vote();
+        }
         let silence = lease + latency.sync + latency.for_retransmission();
         let is_due = self.since_contact >= silence + delay
             && self.since_vote >= round + delay
@@ -153,14 +158,18 @@ fn sample(node: &Node) -> ElectionSample {
     } else {
         node.last_leader_contact()
     };
+    let is_witness = node.options.witness;
+    let stands_before =
+        |voter: &&u64| (!node.is_witness(**voter), **voter) > (!is_witness, node.id.0);
     ElectionSample {
+        is_witness,
         // Raft reports a vote only when it is synced.
         vote: node.log.position().vote,
         leading: view.leading,
         has_quorum: node.has_quorum(),
         contact_age: contact.map(|at| at.elapsed()),
         live_voters: live_voters.len(),
-        rank: u32::try_from(live_voters.range(node.id.0..).count()).unwrap_or(0),
+        rank: u32::try_from(live_voters.iter().filter(stands_before).count()).unwrap_or(0),
         latency: node.latency(),
     }
 }

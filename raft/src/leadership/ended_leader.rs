@@ -17,11 +17,12 @@ use crate::node::{Contact, HealthState, Node, View};
 const ELECTION: Duration = Duration::from_secs(1);
 
 /// A node that sees that the leader has ended.
-struct Witness {
+struct Observer {
     /// Index of the last entry in its log.
     last_log: u64,
     /// Whether it must not be elected, because it is about to stop or its network is broken.
     unfit: bool,
+    is_witness: bool,
 }
 
 /// The leader of this node, if its process has ended.
@@ -43,7 +44,7 @@ pub async fn succeed_ended_leader(node: Arc<Node>) {
         };
         let view = node.exact_view();
         if node.abstentions().rolled_back
-            || !stands(&view, node.id.0, &witnesses(&node, &view, leader))
+            || !stands(&view, node.id.0, &observers(&node, &view, leader))
         {
             continue;
         }
@@ -66,7 +67,7 @@ pub async fn succeed_ended_leader(node: Arc<Node>) {
 }
 
 /// Who sees that the leader has ended, this node among them.
-fn witnesses(node: &Node, view: &View, leader: u64) -> BTreeMap<u64, Witness> {
+fn observers(node: &Node, view: &View, leader: u64) -> BTreeMap<u64, Observer> {
     // Peers see the same as this node, so that all agree on who stands.
     let is_cut_off = |state| {
         matches!(
@@ -74,45 +75,56 @@ fn witnesses(node: &Node, view: &View, leader: u64) -> BTreeMap<u64, Witness> {
             HealthState::PortBlocked | HealthState::LargePacketsLost
         )
     };
-    let own = Witness {
+    let own = Observer {
         last_log: view.last_log,
+        is_witness: node.options.witness,
         unfit: *node.draining.borrow() || is_cut_off(node.health.borrow().state),
     };
-    let mut witnesses = BTreeMap::from([(node.id.0, own)]);
+    let mut observers = BTreeMap::from([(node.id.0, own)]);
     for peer in view.all_voters() {
-        let is_witness =
+        let sees_end =
             |contact: &Contact| contact.status.ended == leader && !contact.is_rolled_back();
-        if let Some(contact) = node.peers.live_contact(peer).filter(is_witness) {
-            let witness = Witness {
+        if let Some(contact) = node.peers.live_contact(peer).filter(sees_end) {
+            let observer = Observer {
                 last_log: contact.status.last_log,
+                is_witness: node.is_witness(peer),
                 unfit: contact.status.draining || is_cut_off(contact.health_state()),
             };
-            witnesses.insert(peer, witness);
+            observers.insert(peer, observer);
         }
     }
-    witnesses
+    observers
 }
 
 /// Whether it is up to node `me` to stand for election: a majority sees that the leader has ended, and
-/// of them it has the longest log.
-fn stands(view: &View, me: u64, witnesses: &BTreeMap<u64, Witness>) -> bool {
-    let best = witnesses
+/// of them it has the longest log. A witness stands only if no other log is as long.
+fn stands(view: &View, me: u64, observers: &BTreeMap<u64, Observer>) -> bool {
+    let best = observers
         .iter()
-        .filter(|(id, witness)| view.is_voter(**id) && !witness.unfit)
-        .max_by_key(|(id, witness)| (witness.last_log, Reverse(**id)));
-    view.is_quorum(|id| witnesses.contains_key(&id)) && best.is_some_and(|(id, _)| *id == me)
+        .filter(|(id, observer)| view.is_voter(**id) && !observer.unfit)
+        .max_by_key(|(id, observer)| (observer.last_log, !observer.is_witness, Reverse(**id)));
+    view.is_quorum(|id| observers.contains_key(&id)) && best.is_some_and(|(id, _)| *id == me)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
+    const WITNESS: u64 = 0;
+
     #[test]
     fn of_a_majority_that_sees_the_end_the_one_with_the_longest_log_stands() {
         let five: &[&[u64]] = &[&[1, 2, 3, 4, 5]];
         // Voters, who sees the end with which log, who of them drains, who stands.
         type Case<'a> = (&'a [&'a [u64]], &'a [(u64, u64)], &'a [u64], Option<u64>);
-        let cases: [Case; 9] = [
+        let cases: [Case; 11] = [
+            (&[&[WITNESS, 2, 3]], &[(WITNESS, 7), (2, 7)], &[], Some(2)),
+            (
+                &[&[WITNESS, 2, 3]],
+                &[(WITNESS, 8), (2, 7)],
+                &[],
+                Some(WITNESS),
+            ),
             (&[&[1, 2, 3]], &[(1, 7), (2, 7)], &[], Some(1)),
             (&[&[1, 2, 3]], &[(1, 7), (2, 8)], &[], Some(2)),
             (&[&[1, 2, 3]], &[(2, 8)], &[], None),
@@ -134,12 +146,19 @@ mod tests {
                 ..View::default()
             };
             let seen = || {
-                let witness = |(id, last_log): &(u64, u64)| {
+                let observer = |(id, last_log): &(u64, u64)| {
                     let unfit = draining.contains(id);
                     let last_log = *last_log;
-                    (*id, Witness { last_log, unfit })
+                    (
+                        *id,
+                        Observer {
+                            last_log,
+                            unfit,
+                            is_witness: *id == WITNESS,
+                        },
+                    )
                 };
-                logs.iter().map(witness).collect()
+                logs.iter().map(observer).collect()
             };
             let standing: Vec<u64> = logs
                 .iter()

@@ -4,11 +4,13 @@ mod disk_fault;
 mod election_timer;
 mod ended_leader;
 mod step_down;
+mod witness;
 
 pub use disk_fault::leave_with_faulty_disk;
 pub use election_timer::time_elections;
 pub use ended_leader::{ended_leader, succeed_ended_leader};
 pub use step_down::step_down_when_stuck;
+pub use witness::hand_over_as_witness;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -74,10 +76,15 @@ impl Leadership {
             Some(to) if !view.is_voter(to) => {
                 return Err(Error::Refused("that node is not a voter".into()));
             }
+            Some(to) if node.is_witness(to) => {
+                return Err(Error::Refused(
+                    "that node is a witness, which leads only while no other node can".into(),
+                ));
+            }
             Some(to) if !node.peers.is_live(to) => {
                 return Err(Error::Refused("that node is not live".into()));
             }
-            Some(to) if node.peers.is_draining(to) => {
+            Some(to) if !self.takes_work(to) => {
                 return Err(Error::Refused("that node is draining".into()));
             }
             Some(to) if !self.can_lead(to) => {
@@ -137,16 +144,22 @@ impl Leadership {
         state == HealthState::CatchingUp || !state.is_left_behind()
     }
 
-    /// The voter that can lead and has most of the log, except for this node and for nodes that are draining.
+    /// A peer that is draining still does what no other node can, and a witness cannot do the leader's work.
+    fn takes_work(&self, peer: u64) -> bool {
+        self.node.options.witness || !self.node.peers.is_draining(peer)
+    }
+
+    /// The voter that can lead and has most of the log, except for this node, witnesses and nodes that are draining.
     fn best_voter(&self, view: &View) -> Option<u64> {
         let node = &self.node;
         let others = view.nodes.keys().copied().filter(|id| {
             *id != node.id.0
                 && view.is_voter(*id)
+                && !node.is_witness(*id)
                 && self.can_lead(*id)
-                && !node.peers.is_draining(*id)
+                && self.takes_work(*id)
         });
-        others.max_by_key(|id| view.matched.get(id).copied().unwrap_or(0))
+        others.max_by_key(|id| (!node.peers.is_draining(*id), view.matched.get(id)))
     }
 
     /// Hands leadership over if another node can lead. If no other voter is live and stays, this node

@@ -82,12 +82,14 @@ async fn step_down(node: &Node, successor: u64) {
     node.change_abstentions(|abstentions| abstentions.stepped_down = false);
 }
 
-/// The other voters that could take over.
+/// The other voters that could take over. A witness would only hand leadership back.
 fn candidates<'a>(node: &'a Node, view: &'a View) -> impl Iterator<Item = u64> + 'a {
     let is_willing = |contact: Contact| !contact.status.draining && !contact.is_rolled_back();
     let voters = view.all_voters().into_iter();
     voters.filter(move |voter| {
-        view.is_voter(*voter) && node.peers.live_contact(*voter).is_some_and(is_willing)
+        view.is_voter(*voter)
+            && !node.is_witness(*voter)
+            && node.peers.live_contact(*voter).is_some_and(is_willing)
     })
 }
 

@@ -107,7 +107,9 @@ impl LeasePromises {
                 Arc::new(contact.map_or_else(Vouch::default, |it| Vouch::of(&it.status)))
             }
         };
+        // A witness confirms no leases.
         let members = self.node.members().into_iter();
+        let members = members.filter(|id| !self.node.is_witness(id.0));
         VouchedByAll::new(members.map(|id| (id, told(id))).collect())
     }
 }

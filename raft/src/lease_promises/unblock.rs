@@ -108,7 +108,7 @@ impl LeasePromises {
         if state.is_paused() || !state.unconfirmed_nodes().is_empty() {
             return Revision(0);
         }
-        let synced = state.members().map(|member| self.synced_by(member.id));
+        let synced = state.servers().map(|member| self.synced_by(member.id));
         synced.fold(state.revision(), Revision::min)
     }
 
@@ -140,7 +140,7 @@ impl LeasePromises {
                 "until you confirm that the removed node `{}` is off",
                 removed.name
             )
-        } else if let Some(member) = state.members().find(|member| lacks_it(member.id)) {
+        } else if let Some(member) = state.servers().find(|member| lacks_it(member.id)) {
             format!("until node `{}` is back or removed", member.name)
         } else {
             format!("for up to {} s", lease_with_margin(state).as_secs())

@@ -4,13 +4,13 @@
 use std::time::Duration;
 
 use muster_storage::model::{JoinToken, Member, Sha256};
-use muster_storage::{Actor, Command, Effect, NodeId, Rejection, State};
+use muster_storage::{Actor, Command, Effect, Feature, NodeId, Rejection, State};
 use tonic::Status;
 
 use super::Membership;
 use crate::Error;
 use crate::proposals::Author;
-use crate::tls::{Names, Request, Token};
+use crate::tls::{Authority, Names, Request, Token};
 use crate::types::Address;
 use crate::wire::proto;
 
@@ -74,6 +74,11 @@ impl Membership {
         let hash = Token::hash(&request.secret);
         // Cheap refusal before anything is written; `apply` decides.
         node.memory.read(|state| check_token(state, &hash))?;
+        if request.witness && !node.memory.read(|state| state.supports(Feature::Rooms)) {
+            return Err(Error::NotAdmitted(
+                "a witness can join only after the upgrade is finished; run `muster cluster finalize`".into(),
+            ));
+        }
         let csr = Request::parse(&request.csr)?;
         let member = member_of(&request, csr.key_hash())?;
         // A joiner whose answer was lost asks again with the same key.
@@ -99,7 +104,9 @@ impl Membership {
             None => self.add_member(member.clone(), hash).await?,
         };
         self.wake.notify_one();
-        let authority = secrets.authority()?.ok_or(Error::NoLeader)?;
+        let cluster = secrets.identity()?;
+        let sealer = secrets.sealer(&cluster)?;
+        let authority = Authority::open(&cluster, &sealer)?;
         let names = Names {
             cluster: node.cluster_id,
             node: id.0,
@@ -111,9 +118,10 @@ impl Membership {
         Ok(proto::JoinReply {
             node: id.0,
             cluster: node.cluster_id.to_string(),
-            ca_pem: authority.pem().to_owned(),
+            ca_pem: cluster.trusted_pem(),
             certificate_pem: certificate.pem,
-            keyring: secrets.sealer().key().to_vec().into(),
+            keyring: sealer.key().to_vec().into(),
+            keyring_generation: cluster.keyring_generation,
             members: node.memory.read(|state| {
                 state
                     .members()
@@ -138,6 +146,7 @@ impl Membership {
             identifiers: known.identifiers.clone(),
             macs: known.macs.clone(),
             addresses6: known.addresses6.clone(),
+            room: known.room.clone(),
             ..member.clone()
         };
         if now == known {
@@ -202,5 +211,7 @@ fn member_of(request: &proto::JoinRequest, key_hash: Sha256) -> Result<Member, E
         identifiers: Vec::new(),
         macs: Vec::new(),
         addresses6: Vec::new(),
+        witness: request.witness,
+        room: None,
     })
 }

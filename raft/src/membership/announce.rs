@@ -1,10 +1,10 @@
-//! A node tells the cluster its address, ports, version and key.
+//! A node tells the cluster its address, ports, room, version and key.
 
 use std::sync::Arc;
 use std::time::Duration;
 
-use muster_storage::Command;
 use muster_storage::model::Member;
+use muster_storage::{Command, Feature};
 
 use crate::credentials::Credentials;
 use crate::node::Node;
@@ -18,7 +18,10 @@ pub async fn announce(node: Arc<Node>, proposals: Arc<Proposals>, credentials: A
     let mut key = credentials.key_changes();
     loop {
         let known = node.memory.read(|state| state.member(node.id).cloned());
+        let has_rooms = node.memory.read(|state| state.supports(Feature::Rooms));
         let present = |known: &Member| Member {
+            witness: known.witness,
+            room: node.options.room.clone().filter(|_| has_rooms),
             identifiers: known.identifiers.clone(),
             macs: known.macs.clone(),
             addresses6: known.addresses6.clone(),

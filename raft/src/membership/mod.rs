@@ -136,6 +136,12 @@ impl Membership {
             }
             Some(Change::Remove(node)) => self.remove(node, author).await,
             Some(Change::Replace(proto::Replace { dead, new })) => {
+                let is_member = self.node.members().contains(&NodeId(dead));
+                if is_member && self.node.is_witness(new) && !self.node.is_witness(dead) {
+                    return Err(Error::Refused(
+                        "a witness cannot replace a node that serves machines; remove it, and join a node without --witness".into(),
+                    ));
+                }
                 self.replace(dead, new, author).await
             }
             Some(Change::TransferTo(node)) => {
@@ -152,6 +158,11 @@ impl Membership {
         left.remove(&node);
         if left.is_empty() {
             return Err(Error::Refused("the last voter cannot be removed".into()));
+        }
+        if left.iter().all(|voter| self.node.is_witness(*voter)) {
+            return Err(Error::Refused(
+                "without this node only a witness would be left, which serves no machines; add another node first".into(),
+            ));
         }
         // A voter that is catching up, or waits for a quorum, will help to commit. One that is stuck will not.
         let replicates = |id: &&u64| **id == self.node.id.0 || self.leadership.can_lead(**id);

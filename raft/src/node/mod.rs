@@ -19,6 +19,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
+use muster_storage::model::Member;
 use muster_storage::{Actor, NodeId};
 use openraft::errors::Fatal;
 use parking_lot::Mutex;
@@ -158,6 +159,13 @@ impl Node {
             members.extend(self.view().nodes.keys().map(|id| NodeId(*id)));
         }
         members
+    }
+
+    /// Whether a member is a witness.
+    pub fn is_witness(&self, id: u64) -> bool {
+        let is_witness = |member: &Member| member.witness;
+        self.memory
+            .roster(|roster| roster.member(NodeId(id)).is_some_and(is_witness))
     }
 
     /// Whether Raft answers within this time. If it does not, but the node itself says why and a

@@ -7,7 +7,7 @@ use std::sync::{Arc, OnceLock};
 use bytes::Bytes;
 use futures::{Stream, StreamExt};
 use muster_storage::model::Sha256;
-use muster_storage::{NodeId, State};
+use muster_storage::{NodeId, Revision, State};
 use openraft::raft::{AppendEntriesRequest, VoteRequest};
 use tonic::metadata::MetadataMap;
 use tonic::{Extensions, Request, Response, Status, Streaming};
@@ -22,7 +22,7 @@ use crate::store::{RaftSnapshot, Receiver};
 use crate::tls::{PeerCertificate, cluster_in, peer_name};
 use crate::types::{TypeConfig, Vote};
 use crate::wire::{ballot_of, proto, required_vote};
-use crate::{artifacts, superseded};
+use crate::{artifacts, requests, superseded};
 
 type Reply<T> = Result<Response<T>, Status>;
 type Replies<T> = Pin<Box<dyn Stream<Item = Result<T, Status>> + Send>>;
@@ -124,13 +124,17 @@ impl Service {
                 "the caller is not a member of this cluster",
             ))
         };
+        let trust = &self.parts.credentials.trust;
         match known {
             Known::Member(key) if caller.has_key(node.cluster_id, key) => Ok(()),
             Known::Member(_) => Err(Status::permission_denied(
                 "the certificate does not have the member's key",
             )),
             Known::Removed => Err(PeerRefusal::removed()),
-            Known::Nothing | Known::NotYet if for_raft => Ok(()),
+            // The connection may be older than a rotation of the CA.
+            Known::Nothing | Known::NotYet if for_raft && trust.has_issued(&caller.certificate) => {
+                Ok(())
+            }
             Known::Nothing | Known::NotYet => not_yet(),
         }
     }
@@ -432,6 +436,29 @@ impl proto::peer_server::Peer for Service {
     async fn renew(&self, request: Request<proto::RenewRequest>) -> Reply<proto::ActionReply> {
         self.guard(request)?;
         Ok(Response::new(self.parts.credentials.serve().await))
+    }
+
+    async fn store_key(&self, request: Request<proto::MembersKey>) -> Reply<proto::ActionReply> {
+        let (_, key) = self.guard(request)?;
+        let stored = async { self.parts.credentials.store_key(&key) };
+        Ok(Response::new(requests::reply(stored).await))
+    }
+
+    async fn get_key(&self, request: Request<proto::GetKeyRequest>) -> Reply<proto::MembersKey> {
+        // The caller is checked last: if the state has a key from after its removal, it has the removal too.
+        let key = self.parts.credentials.key_in_use();
+        self.guard(request)?;
+        key.map(Response::new)
+            .map_err(|error| Status::unavailable(error.to_string()))
+    }
+
+    async fn sync_keys(
+        &self,
+        request: Request<proto::SyncKeysRequest>,
+    ) -> Reply<proto::ActionReply> {
+        let (_, request) = self.guard(request)?;
+        let synced = self.parts.credentials.sync(Revision(request.revision));
+        Ok(Response::new(requests::reply(synced).await))
     }
 
     async fn is_draining(

@@ -26,7 +26,8 @@ use crate::heartbeat::{Heartbeats, StatusSources};
 use crate::host::Host;
 use crate::identity::{Files, Identity};
 use crate::leadership::{
-    Leadership, leave_with_faulty_disk, step_down_when_stuck, succeed_ended_leader, time_elections,
+    Leadership, hand_over_as_witness, leave_with_faulty_disk, step_down_when_stuck,
+    succeed_ended_leader, time_elections,
 };
 use crate::lease_promises::LeasePromises;
 use crate::membership::{self, Membership};
@@ -41,7 +42,9 @@ use crate::rollback::Rollback;
 use crate::secrets::Secrets;
 use crate::status::UnreachableAddresses;
 use crate::store::{self, Memory, OpenStores, Raft};
-use crate::tls::{self, CertificateHolder, NodeKey, Sealer};
+use crate::tls::{
+    self, CertificateHolder, NodeKey, PeerCertificate, PeerTrust, Sealers, peer_name,
+};
 use crate::types::Address;
 use crate::{Error, cluster_time, trim};
 
@@ -59,7 +62,7 @@ pub struct Setup {
     /// The stored certificate. A node that has the state makes a new one.
     pub certificate_pem: Option<String>,
     pub ca_pem: String,
-    pub sealer: Sealer,
+    pub sealers: Sealers,
     /// Where peers listen, until the state says so.
     pub bootstrap: Vec<(u64, String)>,
     /// The directory of a node in memory.
@@ -73,7 +76,7 @@ pub async fn assemble(
     outside: Option<(&Files, TcpListener)>,
 ) -> Result<Cluster, Error> {
     let Setup {
-        options,
+        mut options,
         host,
         config,
         identity,
@@ -83,7 +86,7 @@ pub async fn assemble(
         key,
         certificate_pem,
         ca_pem,
-        sealer,
+        sealers,
         bootstrap,
         scratch,
     } = setup;
@@ -108,9 +111,11 @@ pub async fn assemble(
     #[cfg(feature = "test-support")]
     let resumes = resumes && !crate::test_support::Defect::ForgetEarlierLives.is_in(&host);
     check_cluster(&memory, &identity)?;
+    options.witness = is_witness(&memory, &identity, &options)?;
 
-    let secrets = Secrets::new(Arc::clone(&memory), sealer);
     let files = outside.as_ref().map(|(files, _)| *files);
+    let secrets = Secrets::new(Arc::clone(&memory), sealers, files);
+    let trust = PeerTrust::new(&ca_pem, has_members_key(&memory, &identity))?;
     let names = options.names(identity.cluster_id, identity.node_id);
     let now = memory.now();
     let own = credentials::at_start(&secrets, &names, key, certificate_pem, ca_pem, files, now)?;
@@ -122,7 +127,7 @@ pub async fn assemble(
     let links = Arc::new(Links::new(
         identity.cluster_id,
         (identity.node_id, options.peer_address()),
-        tls::peer_client(&holder, &own.ca_pem)?,
+        tls::peer_client(&holder, &trust)?,
         host,
         lookup(&memory, &view, bootstrap),
     ));
@@ -167,7 +172,7 @@ pub async fn assemble(
         _scratch: scratch,
     });
     let rollback = Rollback::new(&node, is_rolled_back);
-    let credentials = Credentials::new(&node, &secrets, files, own, holder)?;
+    let credentials = Credentials::new(&node, &secrets, files, own, holder, trust)?;
     if let Some(files) = files
         && let Some(why) = copies::ask_former_address(&node).await
     {
@@ -235,6 +240,7 @@ pub async fn assemble(
         let (disk, dir) = (node.disk.clone(), node.options.data_dir.clone());
         node.spawn(disk.watch_room(node.memory.host().clone(), dir));
         node.spawn(Arc::clone(&parts.credentials).keep_valid());
+        node.spawn(Arc::clone(&parts.credentials).follow_rotations());
         meet_peers(&cluster);
     }
     Ok(cluster)
@@ -251,6 +257,9 @@ pub fn meet_peers(cluster: &Cluster) {
         Arc::clone(&parts.leadership),
         Arc::clone(&parts.health.paths),
     ));
+    if node.options.witness {
+        node.spawn(hand_over_as_witness(Arc::clone(&parts.leadership)));
+    }
     node.spawn(Arc::clone(&parts.rollback).run(Arc::clone(&parts.reads)));
     node.spawn(membership::follow_state(Arc::clone(&parts.membership)));
     node.spawn(membership::announce(
@@ -288,6 +297,25 @@ fn lookup(
     }
 }
 
+/// Finds out whether a certificate has the recorded key of the member that it names.
+fn has_members_key(
+    memory: &Arc<Memory>,
+    identity: &Identity,
+) -> impl Fn(&PeerCertificate) -> bool + Send + Sync + 'static {
+    let (memory, cluster) = (Arc::downgrade(memory), identity.cluster_id);
+    move |certificate| {
+        let named = |memory: Arc<Memory>| {
+            memory.roster(|roster| {
+                let mut members = roster.members();
+                let member = members.find(|member| certificate.is_for(cluster, member.id.0))?;
+                Some((peer_name(cluster, member.id.0), member.key_hash.0))
+            })
+        };
+        let member = memory.upgrade().and_then(named);
+        member.is_some_and(|(name, key)| certificate.has_key(&name, key))
+    }
+}
+
 fn check_cluster(memory: &Memory, identity: &Identity) -> Result<(), Error> {
     let stored = memory.read(|state| state.cluster().map(|cluster| cluster.id));
     match stored {
@@ -297,6 +325,19 @@ fn check_cluster(memory: &Memory, identity: &Identity) -> Result<(), Error> {
         ))),
         _ => Ok(()),
     }
+}
+
+/// A member stays what it has joined as. A server may have the last copy of a file, and a witness no room for any.
+fn is_witness(memory: &Memory, identity: &Identity, options: &Options) -> Result<bool, Error> {
+    let recorded = memory.read(|state| Some(state.member(NodeId(identity.node_id))?.witness));
+    if options.witness && recorded == Some(false) {
+        return Err(Error::Config(
+            "this node is a member, and not a witness; leave out --witness (MUSTER_WITNESS), or remove the node and \
+             join again with an empty data directory"
+                .into(),
+        ));
+    }
+    Ok(recorded.unwrap_or(options.witness))
 }
 
 /// Between two looks whether a peer has said what the time is.

@@ -64,7 +64,7 @@ pub async fn found(
     };
     let new = NewCluster::generate(identity.cluster_id, &options)?;
     files.set_identity(&identity)?;
-    files.set_sealer(&new.sealer)?;
+    files.set_sealers(&new.sealer.clone().into())?;
     files.set_node_key(&new.key.pem())?;
     files.set_node_certificate(&new.certificate_pem)?;
     files.set_ca_pem(new.authority.pem())?;

@@ -8,7 +8,7 @@ use crate::Error;
 use crate::identity::{Files, Identity};
 use crate::options::Options;
 use crate::peer::join_channel;
-use crate::tls::{self, NodeKey, Request, Sealer, Token};
+use crate::tls::{self, NodeKey, Request, Sealer, Sealers, Token};
 use crate::wire::proto;
 use crate::wire::proto::peer_client::PeerClient;
 
@@ -45,7 +45,8 @@ pub async fn join(
         api_port: options.api_port.into(),
         boot_port: options.boot_port.into(),
         version: options.version.clone(),
-        min_schema: muster_storage::schema::OLDEST.into(),
+        witness: options.witness,
+        min_schema: options.min_schema().into(),
         max_schema: muster_storage::schema::CURRENT.into(),
         csr: Request::make(&key.0)?.into(),
     };
@@ -74,7 +75,7 @@ async fn ask(
     token: &Token,
     request: proto::JoinRequest,
 ) -> Result<proto::JoinReply, Error> {
-    let channel = join_channel(peer, tls::join_client(token.pin)?).await?;
+    let channel = join_channel(peer, tls::join_client(vec![token.pin])?).await?;
     let call = PeerClient::new(channel);
     let mut call = call.max_decoding_message_size(16 << 20);
     let reply = tokio::time::timeout(Duration::from_secs(15), call.join(request)).await;
@@ -110,7 +111,7 @@ fn settle(files: &Files, token: &Token, reply: proto::JoinReply) -> Result<Admis
         complete: true,
         has_log: false,
     };
-    files.set_sealer(&Sealer::new(key))?;
+    files.set_sealers(&Sealers::of(reply.keyring_generation, Sealer::new(key)))?;
     files.set_ca_pem(&reply.ca_pem)?;
     files.set_node_certificate(&reply.certificate_pem)?;
     files.set_identity(&identity)?;

@@ -108,7 +108,7 @@ async fn resume(
         key,
         certificate_pem: files.node_certificate()?,
         ca_pem: files.ca_pem()?,
-        sealer: files.sealer()?,
+        sealers: files.sealers()?,
         bootstrap,
         scratch: None,
         config: options.raft_config()?,

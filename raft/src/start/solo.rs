@@ -72,6 +72,8 @@ async fn solo_on(engine: Engine, blobs_dir: Option<PathBuf>, schema: u16) -> Clu
         version: env!("CARGO_PKG_VERSION").into(),
         start: Start::Resume,
         timing: Timing::default(),
+        witness: false,
+        room: None,
         limits: Limits::default(),
         unsafe_no_sync: false,
     };
@@ -94,7 +96,7 @@ async fn solo_on(engine: Engine, blobs_dir: Option<PathBuf>, schema: u16) -> Clu
         certificate_pem: Some(new.certificate_pem),
         ca_pem: new.authority.pem().to_owned(),
         key: new.key,
-        sealer: new.sealer,
+        sealers: new.sealer.into(),
         bootstrap: Vec::new(),
         scratch: Some(scratch),
         config: options.raft_config().expect("a valid configuration"),

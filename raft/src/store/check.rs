@@ -105,7 +105,7 @@ fn check_identity(files: &Files) -> Vec<Damage> {
     }
     [
         identity.map(drop),
-        files.sealer().map(drop),
+        files.sealers().map(drop),
         key(),
         files.ca_pem().map(drop),
         diverged(),

@@ -30,4 +30,28 @@ impl crate::Cluster {
     pub fn parts(&self) -> &Parts {
         &self.parts
     }
+
+    /// A client for a peer that claims another id, and shows another certificate.
+    pub fn dial_as(
+        &self,
+        id: u64,
+        credential: &Credential,
+        peer: muster_storage::NodeId,
+    ) -> Result<crate::peer::PeerClient, crate::Error> {
+        let (node, trust) = (&self.parts.node, &self.parts.credentials.trust);
+        let address = node.links.address_of(peer.0);
+        let links = crate::peer::Links::new(
+            node.cluster_id,
+            (id, node.options.peer_address()),
+            crate::tls::peer_client(&crate::tls::CertificateHolder::new(credential)?, trust)?,
+            Host::Real,
+            move |_| {
+                Some(crate::peer::Target {
+                    address: address.clone()?,
+                    key_hash: None,
+                })
+            },
+        );
+        Ok(std::sync::Arc::new(links).to(peer.0)?.fast)
+    }
 }

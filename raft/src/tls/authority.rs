@@ -151,11 +151,21 @@ pub struct Authority {
 impl Authority {
     /// Makes a new one.
     pub fn generate(cluster: Uuid) -> Result<Self, Error> {
+        Self::named(format!("Muster cluster {cluster}"))
+    }
+
+    /// Makes one that is to replace another. Clients trust both for a while, so its name differs.
+    pub fn generate_successor(cluster: Uuid) -> Result<Self, Error> {
+        Self::named(format!(
+            "Muster cluster {cluster} {:08x}",
+            rand::random::<u32>()
+        ))
+    }
+
+    fn named(name: String) -> Result<Self, Error> {
         let key = KeyPair::generate().map_err(bad)?;
         let mut params = CertificateParams::default();
-        params
-            .distinguished_name
-            .push(DnType::CommonName, format!("Muster cluster {cluster}"));
+        params.distinguished_name.push(DnType::CommonName, name);
         params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
         params.key_usages = vec![KeyUsagePurpose::KeyCertSign, KeyUsagePurpose::CrlSign];
         set_end(&mut params, END);
@@ -168,13 +178,36 @@ impl Authority {
 
     /// Opens the authority of a cluster, whose sealed key is replicated.
     pub fn open(cluster: &state::ClusterIdentity, sealer: &Sealer) -> Result<Self, Error> {
-        let key = sealer.open(&cluster.ca_key_sealed, &purpose(cluster.id))?;
+        Self::of(&cluster.ca_pem, Self::open_key(cluster, sealer)?)
+    }
+
+    /// Decrypts only its key.
+    pub fn open_key(cluster: &state::ClusterIdentity, sealer: &Sealer) -> Result<Vec<u8>, Error> {
+        sealer.open(&cluster.ca_key_sealed, &purpose(cluster.id))
+    }
+
+    /// Opens the authority that is to replace it, during a rotation.
+    pub fn open_next(
+        cluster: &state::ClusterIdentity,
+        sealer: &Sealer,
+    ) -> Result<Option<Self>, Error> {
+        let Some(next) = &cluster.next_ca else {
+            return Ok(None);
+        };
+        Self::of(
+            &next.pem,
+            sealer.open(&next.key_sealed, &purpose(cluster.id))?,
+        )
+        .map(Some)
+    }
+
+    fn of(pem: &str, key: Vec<u8>) -> Result<Self, Error> {
         let key =
             String::from_utf8(key).map_err(|_| Error::Corrupt("the CA key is not text".into()))?;
         let key = KeyPair::from_pem(&key).map_err(bad)?;
         Ok(Self {
-            issuer: Issuer::from_ca_cert_pem(&cluster.ca_pem, key).map_err(bad)?,
-            pem: cluster.ca_pem.clone(),
+            issuer: Issuer::from_ca_cert_pem(pem, key).map_err(bad)?,
+            pem: pem.to_owned(),
         })
     }
 

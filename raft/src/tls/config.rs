@@ -8,15 +8,15 @@ use muster_common::tls::{ServerChain, Trust, Verifier, algorithms};
 use rustls::client::{Resumption, verify_server_cert_signed_by_trust_anchor};
 use rustls::crypto::CryptoProvider;
 use rustls::pki_types::{CertificateDer, UnixTime};
-use rustls::server::{ParsedCertificate, ResolvesServerCert, WebPkiClientVerifier};
+use rustls::server::{ParsedCertificate, ResolvesServerCert};
 use rustls::time_provider::TimeProvider;
 use rustls::version::TLS13;
 use rustls::{ClientConfig, RootCertStore, ServerConfig};
 use sha2::{Digest, Sha256};
 use tokio_util::sync::CancellationToken;
 
+use super::PeerTrust;
 use super::holder::{CertificateHolder, ToPeers};
-use super::parse_pem;
 use crate::Error;
 
 pub fn bad(error: impl std::fmt::Display) -> Error {
@@ -43,22 +43,15 @@ impl TimeProvider for NoClock {
     }
 }
 
-fn roots(ca_pem: &str) -> Result<Arc<RootCertStore>, Error> {
-    let mut roots = RootCertStore::empty();
-    roots.add(parse_pem(ca_pem)?).map_err(bad)?;
-    Ok(Arc::new(roots))
-}
-
 /// The server side of the peer link: clients of this cluster, or joiners without a certificate.
-pub fn peer_server(holder: &Arc<CertificateHolder>, ca_pem: &str) -> Result<ServerConfig, Error> {
-    let clients = WebPkiClientVerifier::builder_with_provider(roots(ca_pem)?, provider())
-        .allow_unauthenticated()
-        .build()
-        .map_err(bad)?;
+pub fn peer_server(
+    holder: &Arc<CertificateHolder>,
+    trust: &PeerTrust,
+) -> Result<ServerConfig, Error> {
     let mut config = ServerConfig::builder_with_details(provider(), Arc::new(NoClock))
         .with_protocol_versions(&[&TLS13])
         .map_err(bad)?
-        .with_client_cert_verifier(clients)
+        .with_client_cert_verifier(Arc::new(trust.clone()))
         .with_cert_resolver(Arc::new(ToPeers(Arc::clone(holder))));
     // A resumed session would continue with the old key of a peer.
     config.send_tls13_tickets = 0;
@@ -81,11 +74,12 @@ impl Dialler {
 }
 
 /// The client side of the peer link.
-pub fn peer_client(holder: &Arc<CertificateHolder>, ca_pem: &str) -> Result<Dialler, Error> {
+pub fn peer_client(holder: &Arc<CertificateHolder>, trust: &PeerTrust) -> Result<Dialler, Error> {
     let mut config = ClientConfig::builder_with_details(provider(), Arc::new(NoClock))
         .with_protocol_versions(&[&TLS13])
         .map_err(bad)?
-        .with_root_certificates(roots(ca_pem)?)
+        .dangerous()
+        .with_custom_certificate_verifier(Arc::new(Verifier(trust.clone())))
         .with_client_cert_resolver(Arc::new(ToPeers(Arc::clone(holder))));
     config.resumption = Resumption::disabled();
     config.alpn_protocols = vec![b"h2".to_vec()];
@@ -106,9 +100,9 @@ pub fn api_server(shown: impl ResolvesServerCert + 'static) -> Result<ServerConf
     Ok(config)
 }
 
-/// The joiner's first call: trusts any node under the authority whose hash the token has.
-pub fn join_client(pin: [u8; 32]) -> Result<ClientConfig, Error> {
-    let verifier = Verifier(PinVerifier(pin));
+/// The joiner's first call: trusts any node under an authority with one of these hashes.
+pub fn join_client(pins: Vec<[u8; 32]>) -> Result<ClientConfig, Error> {
+    let verifier = Verifier(PinVerifier(pins));
     let mut config = ClientConfig::builder_with_details(provider(), Arc::new(NoClock))
         .with_protocol_versions(&[&TLS13])
         .map_err(bad)?
@@ -121,12 +115,13 @@ pub fn join_client(pin: [u8; 32]) -> Result<ClientConfig, Error> {
 
 /// Takes the authority from the presented chain, if it is the pinned one, and verifies under it.
 #[derive(Debug)]
-struct PinVerifier([u8; 32]);
+struct PinVerifier(Vec<[u8; 32]>);
 
 impl Trust for PinVerifier {
     fn check(&self, chain: ServerChain<'_>) -> Result<(), rustls::Error> {
         let ServerChain { issuers, now, .. } = chain;
-        let is_pinned = |issuer: &&CertificateDer<'_>| Sha256::digest(issuer)[..] == self.0;
+        let is_pinned =
+            |issuer: &&CertificateDer<'_>| self.0.contains(&Sha256::digest(issuer).into());
         let authority = issuers.iter().find(is_pinned).ok_or_else(|| {
             rustls::Error::General(
                 "the node that answered does not belong to the cluster of the join token".into(),

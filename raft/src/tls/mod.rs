@@ -5,7 +5,9 @@ mod authority;
 mod config;
 mod holder;
 mod key_succession;
+mod peer_trust;
 mod recovery_proof;
+mod sealers;
 mod token;
 
 pub use authority::{
@@ -15,7 +17,9 @@ pub use authority::{
 pub use config::{Dialler, api_server, crypto, join_client, peer_client, peer_server};
 pub use holder::{CertificateHolder, Credential};
 pub use key_succession::KeySuccession;
+pub use peer_trust::PeerTrust;
 pub use recovery_proof::RecoveryClaim;
+pub use sealers::Sealers;
 pub use token::Token;
 
 use std::sync::{Arc, OnceLock};
@@ -28,9 +32,17 @@ use uuid::Uuid;
 
 use crate::Error;
 
-/// Hash by which a join token pins the authority.
+/// Hash by which a join token pins the authority. Of several, that is the first, which signs.
 pub fn pin(ca_pem: &str) -> Result<[u8; 32], Error> {
     Ok(Sha256::digest(parse_pem(ca_pem)?).into())
+}
+
+/// The same for all authorities in `ca_pem`.
+pub fn pins(ca_pem: &str) -> Vec<[u8; 32]> {
+    let certificates = CertificateDer::pem_slice_iter(ca_pem.as_bytes()).flatten();
+    certificates
+        .map(|certificate| Sha256::digest(certificate).into())
+        .collect()
 }
 
 fn parse_pem(pem: &str) -> Result<CertificateDer<'static>, Error> {
@@ -38,7 +50,7 @@ fn parse_pem(pem: &str) -> Result<CertificateDer<'static>, Error> {
         .map_err(|error| Error::Corrupt(format!("certificate: {error}")))
 }
 
-/// The certificate that a peer presented, already checked against the authority. It is read at every call
+/// The certificate that a peer presented, already checked by [`PeerTrust`]. It is read at every call
 /// of a connection, so clones share the results.
 #[derive(Clone, Debug)]
 pub struct PeerCertificate(Arc<Presented>);

@@ -143,7 +143,12 @@ fn show(cluster: &Cluster, own: &Credential) {
 }
 
 fn authority(cluster: &Cluster) -> Authority {
-    cluster.parts().secrets.authority().unwrap().unwrap()
+    cluster
+        .parts()
+        .secrets
+        .authority(cluster.node_id())
+        .unwrap()
+        .unwrap()
 }
 
 #[tokio::test(flavor = "multi_thread")]

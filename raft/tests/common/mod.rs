@@ -26,6 +26,8 @@ pub fn options(dir: &Path, name: &str, start: Start) -> Options {
         version: "test".into(),
         start,
         timing: Timing::default(),
+        witness: false,
+        room: None,
         limits: Limits::default(),
         unsafe_no_sync: false,
     }

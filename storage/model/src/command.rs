@@ -2,6 +2,7 @@
 
 mod claims;
 mod jobs;
+mod keys;
 mod lifecycle;
 mod machines;
 mod old_lease;
@@ -9,6 +10,7 @@ mod outcome;
 
 pub use claims::{ClaimCommand, ClaimOrder, RebuildOrder};
 pub use jobs::{Admission, JobCommand, JobOrder, Steering, StepReport};
+pub use keys::KeyCommand;
 pub use lifecycle::LifecycleCommand;
 pub use machines::{Claimant, DiscoveryCommand, MachineRename, PowerCommand};
 pub use old_lease::OldLease;
@@ -452,6 +454,8 @@ pub enum Command {
     Claim(Box<ClaimCommand>),
     /// A write about maintenance, retirement or a deleted machine. Since schema 8.
     Lifecycle(Box<LifecycleCommand>),
+    /// Replaces the members' key or the CA. Since schema 8.
+    Keys(Box<KeyCommand>),
 }
 
 impl From<ClaimCommand> for Command {
@@ -517,6 +521,9 @@ pub struct Refounding {
     pub cluster_id: Uuid,
     /// The private key of the authority, encrypted with the new cluster's key.
     pub ca_key_sealed: Octets,
+    /// That of the next authority, during a rotation. Since schema 8.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub next_ca_key_sealed: Option<Octets>,
     /// The keyring, encrypted with the same key.
     #[serde(default)]
     pub keyring: Vec<SealedKey>,

@@ -17,11 +17,16 @@ macro_rules! features {
         }
 
         impl Feature {
+            /// The first schema that has this feature.
+            pub const fn schema(self) -> u16 {
+                match self {
+                    $(Self::$name => $schema,)*
+                }
+            }
+
             /// Whether a schema has this feature.
             pub const fn is_in(self, schema: u16) -> bool {
-                match self {
-                    $(Self::$name => schema >= $schema,)*
-                }
+                schema >= self.schema()
             }
         }
     };
@@ -132,6 +137,10 @@ features! {
     UnservedReservations = 8,
     /// DHCP and DNS know the bonds and static addresses of machines, and a new NIC takes over from the one that it replaces.
     MachineInterfaces = 8,
+    /// Nodes can name their room, and be witnesses.
+    Rooms = 8,
+    /// The members' key and the CA can be replaced.
+    KeyRotation = 8,
 }
 
 impl State {

@@ -26,6 +26,8 @@ fn join(world: &mut World, address: Ipv4Addr, cards: &[u8]) {
         identifiers: vec![address],
         macs: cards.iter().copied().map(mac_of).collect(),
         addresses6: Vec::new(),
+        witness: false,
+        room: None,
     };
     let join = Command::AddMember {
         member: Box::new(member),

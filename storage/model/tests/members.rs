@@ -2,10 +2,12 @@
 
 use std::net::Ipv4Addr;
 
-use muster_model::command::{Bind, DhcpClient, PutMode, Refounding};
+use muster_model::command::{Bind, DhcpClient, KeyCommand, PutMode, Refounding};
 use muster_model::state::{Claim, EVENTS_OCTETS_MAX};
 use muster_model::{Command, Effect, Mac, NodeId, Revision, State, Timestamp};
-use muster_model::{JoinToken, LeaseState, Machine, Member, Object, Octets, Sha256, Token};
+use muster_model::{
+    JoinToken, LeaseState, Machine, Member, Object, Octets, SealedKey, Sha256, Token,
+};
 use uuid::Uuid;
 
 use crate::site::Site;
@@ -192,6 +194,7 @@ fn a_lost_cluster_goes_on_as_a_new_one_with_its_objects_and_without_its_tokens()
         });
     }
     let effect = site.run(Command::Refound(Box::new(Refounding {
+        next_ca_key_sealed: None,
         cluster_id: Uuid::from_u128(2),
         ca_key_sealed: Octets(vec![1]),
         keyring: Vec::new(),
@@ -207,4 +210,50 @@ fn a_lost_cluster_goes_on_as_a_new_one_with_its_objects_and_without_its_tokens()
     let (token, join_token) = (Sha256([7; 32]), Sha256([8; 32]));
     assert!(state.token(&token, Timestamp(0)).is_none());
     assert!(state.join_token(&join_token).is_none());
+}
+
+#[test]
+fn a_change_of_the_keys_that_was_prepared_before_another_is_refused() {
+    let mut site = Site::founded(crate::site::member(1, 8), 1000);
+    let replace = |site: &Site| -> Command {
+        let cluster = site.state.cluster().unwrap();
+        let id = cluster.keyring.last().map_or(0, |key| key.id) + 1;
+        let key = Octets::default();
+        KeyCommand::ReplaceKeyring {
+            generation: cluster.keyring_generation + 1,
+            trusted_sha256: Sha256::of(cluster.trusted_pem().as_bytes()),
+            ca_key_sealed: Octets::default(),
+            next_ca_key_sealed: cluster.next_ca.as_ref().map(|_| Octets::default()),
+            keyring: [&cluster.keyring[..], &[SealedKey { id, key }]].concat(),
+        }
+        .into()
+    };
+    let begin = |site: &Site, pem: &str| -> Command {
+        KeyCommand::BeginCaRotation {
+            generation: site.state.cluster().unwrap().keyring_generation,
+            pem: pem.into(),
+            key_sealed: Octets::default(),
+        }
+        .into()
+    };
+    let finish = |pem: &str| -> Command {
+        let ca_sha256 = Sha256::of(pem.as_bytes());
+        KeyCommand::FinishCaRotation { ca_sha256 }.into()
+    };
+    let mut race = |commands: &dyn Fn(&Site) -> [Command; 2]| {
+        let [first, second] = commands(&site);
+        site.run(first);
+        site.try_run(second).unwrap_err();
+    };
+    race(&|site| [replace(site), replace(site)]);
+    race(&|site| [replace(site), begin(site, "A")]);
+    race(&|site| {
+        let below = site.state.cluster().unwrap().keyring.last().unwrap().id;
+        [Command::DropKeys { below }, replace(site)]
+    });
+    race(&|site| [begin(site, "A"), replace(site)]);
+    race(&|site| [finish("A"), replace(site)]);
+    race(&|site| [begin(site, "B"), begin(site, "C")]);
+    race(&|_| [KeyCommand::CancelCaRotation.into(), finish("B")]);
+    assert_eq!(site.state.cluster().unwrap().trusted_pem(), "A");
 }

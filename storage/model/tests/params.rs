@@ -243,6 +243,8 @@ fn a_key_goes_when_nothing_is_sealed_with_it() {
             identifiers: Vec::new(),
             macs: Vec::new(),
             addresses6: Vec::new(),
+            witness: false,
+            room: None,
         },
     }));
     assert_eq!(log.run(found), "ok");

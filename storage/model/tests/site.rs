@@ -82,5 +82,7 @@ pub fn member(last: u8, max_schema: u16) -> Member {
         identifiers: Vec::new(),
         macs: Vec::new(),
         addresses6: Vec::new(),
+        witness: false,
+        room: None,
     }
 }

@@ -126,7 +126,7 @@ impl Consoles {
     }
 
     fn is_in_charge(&self) -> bool {
-        self.cluster.is_leader() && self.cluster.has_quorum()
+        self.cluster.acts_for_site()
     }
 
     async fn read(&self, id: ConsoleId, query: ConsoleQuery) -> Result<SerialConsole, String> {

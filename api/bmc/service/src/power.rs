@@ -54,5 +54,5 @@ pub async fn run(cluster: Cluster, reader: Arc<BmcReader>) {
 }
 
 fn is_in_charge(cluster: &Cluster) -> bool {
-    cluster.is_leader() && cluster.has_quorum() && !cluster.read(State::is_paused)
+    cluster.acts_for_site() && !cluster.read(State::is_paused)
 }

@@ -7,9 +7,7 @@ use std::sync::Arc;
 use muster_input::params::netplan;
 use muster_raft::{Keyring, Purpose};
 use muster_storage::State;
-use muster_storage::model::{
-    BIOS_PARAM, Bootenv, HIDDEN, Machine, Medium, Sealed, Sha256, bios_passwords,
-};
+use muster_storage::model::{BIOS_PARAM, Bootenv, HIDDEN, Machine, Medium, Sealed, bios_passwords};
 use muster_storage::state::{Kept, ParamValue};
 use muster_types::values::replace_leaves;
 use serde_json::{Map, Value, json};
@@ -214,7 +212,7 @@ impl RenderContext<'_> {
         }
         if let Some(cluster) = state.cluster() {
             variables.insert("ca".to_owned(), cluster.ca_pem.as_str().into());
-            let digest = Sha256::of(cluster.ca_pem.as_bytes());
+            let digest = cluster.ca_sha256();
             variables.insert("ca_sha256".to_owned(), digest.to_string().into());
         }
         variables.insert("cluster_schema".to_owned(), state.schema().into());

@@ -106,11 +106,11 @@ impl NicSetup<'_> {
         text
     }
 
-    /// Names all members, also dead ones: nodes can disagree on who is live, and the ISO must be the same on each.
+    /// Names all servers, also dead ones: nodes can disagree on who is live, and the ISO must be the same on each.
     fn requests(&self, state: &State) -> String {
         let client = self.reserved.map(|(address, _)| IpAddr::V4(address));
         let nodes: Vec<NodeView> = state
-            .members()
+            .servers()
             .map(|member| NodeView {
                 address: reached_at(state, member, client),
                 ..NodeView::of(member)

@@ -60,7 +60,7 @@ fn last_address(state: &State, mac: Mac) -> Option<Ipv6Addr> {
 fn why_unanswered(state: &State, subnet: &Subnet6, mac: Mac) -> Option<String> {
     let name = &subnet.name;
     let has_node = state
-        .members()
+        .servers()
         .any(|member| member.all_addresses6().next().is_some());
     match subnet.mode {
         Subnet6Mode::Off => Some(format!(

@@ -25,6 +25,8 @@ pub fn node_status(node: &NodeStatus, leader: Option<NodeId>) -> ClusterNode {
             name: node.name.clone(),
             address: node.address.to_string(),
             version: node.version.clone(),
+            room: node.room.clone(),
+            witness: node.witness.then_some(true),
         },
         status: api::NodeStatus {
             role,
@@ -45,6 +47,20 @@ pub fn node_status(node: &NodeStatus, leader: Option<NodeId>) -> ClusterNode {
         },
         revision: node.revision.map(|revision| revision.0),
     }
+}
+
+/// The rooms, and whether the site survives the loss of each.
+pub fn rooms(cluster: &Cluster) -> Vec<api::Room> {
+    let shown = |room: muster_raft::Room| {
+        let problem = room.problem();
+        api::Room {
+            name: room.name,
+            nodes: room.nodes,
+            survives_loss: problem.is_none(),
+            problem,
+        }
+    };
+    cluster.rooms(None).into_iter().map(shown).collect()
 }
 
 /// Milliseconds with one decimal.

@@ -55,6 +55,7 @@ async fn get(
         .require(Verb::Secrets, &Target::all(Scope::Backups))?;
     let passphrase = passphrase(&headers)?;
     if artifacts {
+        app.refuse_on_witness("stores no artifacts")?;
         check_artifacts(&app)?;
     }
     let permit = Arc::clone(&app.backups).try_acquire_owned().map_err(|_| {

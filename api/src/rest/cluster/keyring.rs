@@ -8,7 +8,7 @@ use muster_site::prepare;
 use muster_storage::access::Target;
 use muster_storage::command::{ClaimCommand, LifecycleCommand, PutMode};
 use muster_storage::model::{DeletedMachine, MachineClaim, Object};
-use muster_storage::{Command, State as Remembered};
+use muster_storage::{Command, Feature, State as Remembered};
 use muster_types::cluster::{self as api, Rotation};
 use muster_types::{Code, Problem};
 
@@ -64,7 +64,13 @@ async fn rotate(
             Ok(0) => {
                 let drop_older = Command::DropKeys { below: key };
                 match write(&app, caller.clone(), None, drop_older).await {
-                    Ok(_) => return Ok(Json(Rotation { key, sealed })),
+                    Ok(_) => {
+                        return Ok(Json(Rotation {
+                            key,
+                            sealed,
+                            warnings: warnings(&app),
+                        }));
+                    }
                     Err(problem) => Err(problem),
                 }
             }
@@ -84,6 +90,22 @@ async fn rotate(
             Err(problem) => return Err(problem),
         }
     }
+}
+
+/// Says who can get the new key although the user may not expect that.
+fn warnings(app: &App) -> Vec<String> {
+    if !app.cluster.supports(Feature::KeyRotation) {
+        let why = "the file `keyring` stays, so a copy of it opens the new key; run `muster cluster finalize`, and rotate again";
+        return vec![why.to_owned()];
+    }
+    let absent = app.cluster.peers().into_iter().filter(|peer| !peer.live);
+    let warning = |peer: muster_raft::Peer| {
+        format!(
+            "node `{}` is not live, and gets the new keyring when it returns; if its disk is lost, remove it and rotate again",
+            peer.name
+        )
+    };
+    absent.map(warning).collect()
 }
 
 /// Encrypts some objects again that use older keys. Returns how many.

@@ -115,7 +115,11 @@ pub(super) async fn impact(app: &App, access: &Access, node: NodeId) -> NodeImpa
     let networks = app.node.networks_served_only_by(node).into_iter().map(|network| {
         format!("machines in {network} reach only node `{name}`, and cannot boot without it; run `muster doctor`")
     });
-    let mut warnings = Vec::from_iter(files.into_iter().chain(networks));
+    let rooms = app.cluster.rooms(Some(node)).into_iter().filter_map(|room| {
+        let (problem, room) = (room.problem()?, room.name);
+        Some(format!("while `{name}` is down, the site does not survive the loss of room `{room}`: {problem}"))
+    });
+    let mut warnings = Vec::from_iter(files.into_iter().chain(networks).chain(rooms));
     // Whoever runs a single node knows all that.
     if app.cluster.read(|state| state.members().count()) == 1 {
         warnings.clear();

@@ -148,7 +148,10 @@ async fn announce(
 /// Names each node that has too little room. A node that does not answer fetches the files later, if it can.
 async fn check_room(app: &App, caller: &Caller, files: &[File]) -> Result<(), Problem> {
     let nodes = app.cluster.status().nodes;
-    let live: Vec<_> = nodes.iter().filter(|node| node.live).collect();
+    let live: Vec<_> = nodes
+        .iter()
+        .filter(|node| node.live && !node.witness)
+        .collect();
     let rooms = join_all(live.iter().map(|node| room(app, node))).await;
     let mut full = Vec::new();
     for (node, room) in live.iter().zip(rooms) {

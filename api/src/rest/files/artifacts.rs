@@ -94,7 +94,7 @@ async fn upload(
     .await
 }
 
-/// Refuses a file before its bytes arrive, if the caller may not write it or if it is too large.
+/// Refuses a file before its bytes arrive, if the caller may not write it, it is too large, or too few nodes can store it.
 pub fn check_upload(app: &App, caller: &Caller, path: &str, size: u64) -> Result<(), Problem> {
     let known = app.cluster.read(|state| state.artifact(path).cloned());
     let other = Artifact {
@@ -109,7 +109,10 @@ pub fn check_upload(app: &App, caller: &Caller, path: &str, size: u64) -> Result
         [&Object::Artifact(other)],
         PutMode::Apply,
     )?;
-    Ok(app.cluster.read(|state| state.check_artifact(path, size))?)
+    app.cluster.read(|state| state.check_artifact(path, size))?;
+    app.refuse_on_witness("stores no artifacts")?;
+    let storable = app.cluster.check_copies(caller.accepts_single_copy);
+    storable.map_err(muster_site::cluster_error::problem)
 }
 
 /// Copies a complete file to other nodes, and writes the record. Returns whether the artifact is new.
@@ -122,7 +125,10 @@ pub async fn publish(
     sha256: Sha256,
     size: u64,
 ) -> Result<bool, Problem> {
-    let spread = app.cluster.spread(sha256, size).await;
+    let spread = app
+        .cluster
+        .spread_artifact(sha256, size, caller.accepts_single_copy)
+        .await;
     let holders = spread.map_err(|error| match error {
         // Too few nodes can take it now.
         muster_raft::Error::Refused(detail) => Problem::new(Code::Unavailable, detail),

@@ -268,7 +268,7 @@ async fn complete(app: &App, caller: Caller, mut upload: Upload) -> Result<Uploa
     let again = |problem: &Problem| {
         matches!(
             problem.code,
-            Code::Unavailable | Code::Timeout | Code::NoSpace
+            Code::Unavailable | Code::Timeout | Code::NoSpace | Code::SingleCopy
         )
     };
     if !published.as_ref().is_err_and(again) {

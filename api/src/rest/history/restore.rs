@@ -246,6 +246,7 @@ impl Restore<'_> {
             return Ok(None);
         };
         let cluster = &self.app.cluster;
+        self.app.refuse_on_witness("stores no artifacts")?;
         let kept = cluster.keep_blob(artifact.sha256);
         if cluster.blobs().size(&artifact.sha256).is_none() {
             let why = format!(
@@ -256,7 +257,11 @@ impl Restore<'_> {
         }
         if self.caller.dry_run.is_none() {
             cluster
-                .spread(artifact.sha256, artifact.size)
+                .spread_artifact(
+                    artifact.sha256,
+                    artifact.size,
+                    self.caller.accepts_single_copy,
+                )
                 .await
                 .or_problem()?;
         }

@@ -51,6 +51,7 @@ async fn show(
         BiosSettings::from([(BIOS_PARAM.to_owned(), wrong.to_string().into())])
     });
     let conflict = |problem: BmcProblem| Problem::new(Code::Conflict, problem.detail);
+    app.check_may_call_bmcs()?;
     let session = app
         .bmc_reader
         .open(&app.cluster, &machine, REQUEST_WAIT)

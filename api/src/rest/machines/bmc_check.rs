@@ -33,6 +33,7 @@ async fn check(
     access
         .rights
         .require(Verb::Firmware, &Target::machine(&machine))?;
+    app.check_may_call_bmcs()?;
     let report = report(&app, &machine)
         .await
         .map_err(|problem| Problem::new(Code::Conflict, problem.detail))?;

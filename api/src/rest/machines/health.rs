@@ -80,6 +80,7 @@ async fn health(
         stored.problem = obstacle.map(|obstacle| obstacle.detail).or(stored.problem);
         return Ok(Json(stored));
     }
+    app.check_may_call_bmcs()?;
     let (power, health) = app
         .bmc_reader
         .read_with_health(cluster, &machine, &mut None)
@@ -107,6 +108,7 @@ async fn events(
         &key,
         BmcUse::ReadField(fields::HEALTH),
     )?;
+    app.check_may_call_bmcs()?;
     let read = match app
         .bmc_reader
         .open(&app.cluster, &machine, REQUEST_WAIT)
@@ -145,6 +147,7 @@ async fn firmware(
             view::firmware(state, &state.hardware_health(machine.uuid))
         })));
     }
+    app.check_may_call_bmcs()?;
     let (reading, failure) = app
         .bmc_reader
         .read_firmware(cluster, &machine, REQUEST_WAIT)
@@ -184,6 +187,7 @@ async fn locate(
         ),
         ..caller.access.act("located", "power", &machine.name)
     };
+    app.check_may_call_bmcs()?;
     audit::record(&app, act).await?;
     let session = app
         .bmc_reader

@@ -70,7 +70,10 @@ async fn show(
     let power = app.cluster.read(|state| state.power_or_blank(machine.uuid));
     let is_refused = power.problem.is_some_and(|it| it.cause == BmcCause::Login);
     match fresh && (!is_refused || access.rights.may(Verb::Power, &Target::machine(&machine))) {
-        true => Ok(Json(read_now(&app, &machine).await)),
+        true => {
+            app.check_may_call_bmcs()?;
+            Ok(Json(read_now(&app, &machine).await))
+        }
         false => Ok(Json(stored(&app, machine.uuid))),
     }
 }
@@ -265,6 +268,7 @@ async fn set_bmc(
     .await?;
     let power = match caller.dry_run {
         Some(_) => Power::default(),
+        None if app.cluster.is_witness() => stored(&app, known.uuid),
         None => read_now(&app, &machine(&app, rights, &known.name)?).await,
     };
     let shared = app

@@ -24,6 +24,7 @@ const HEADERS: &[(&str, bool, &str, &str)] = &[
         "A write that is sent again with the same key within a day is applied only once"),
     ("Last-Event-ID", OPTIONAL, "4352", "Resume a stream after the event with this id, on any node"),
     ("Muster-Passphrase", REQUIRED, "Y29ycmVjdCBob3JzZSBiYXR0ZXJ5", "The passphrase for the keys of a backup, in Base64"),
+    ("Muster-Accept-Single-Copy", OPTIONAL, "true", "Store the file even if only one node or one room can take it now"),
     ("Muster-Node", OPTIONAL, "n1", "The node that answers, once it belongs to a cluster"),
     ("Muster-Leader", OPTIONAL, "n2", "The leader, if this node knows it"),
     ("Muster-Version", OPTIONAL, "0.3.0", "The version of Muster on this node"),

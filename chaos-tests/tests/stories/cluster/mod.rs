@@ -17,3 +17,4 @@ mod rollback;
 mod scheduled_backups;
 mod slow_commits;
 mod superseded;
+mod two_rooms;

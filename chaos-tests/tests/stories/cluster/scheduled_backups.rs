@@ -6,10 +6,13 @@ use std::path::Path;
 
 use anyhow::{Context, Result, ensure};
 use muster_chaos::lab::cluster::Cluster;
-use muster_chaos::lab::wait_until;
+use muster_chaos::lab::{run, wait_until};
 
 use super::operator::write_profile;
+use crate::guide::Guide;
 use crate::{TIMEOUT, with_logs};
+
+const GUIDE: Guide = Guide(include_str!("../../../../docs/operate/backup.md"));
 
 const KEEP: usize = 2;
 /// Files of somebody else in the same directory.
@@ -100,6 +103,134 @@ fn doctor_names_a_lost_passphrase_file_before_the_next_backup_is_due() -> Result
             let findings = node.cli(&["doctor"])?.stdout;
             Ok(findings.contains("cannot use the passphrase").then_some(()))
         })
+    })
+}
+
+#[test]
+#[ignore = "needs the lab"]
+fn a_site_is_restored_from_the_copy_that_rclone_has_made() -> Result<()> {
+    let cluster = Cluster::found(1)?;
+    with_logs(&cluster, || {
+        let (node, lab) = (cluster.node(0), cluster.lab().dir());
+        let (dir, offsite) = (lab.join("back ups"), lab.join("offsite"));
+        let [passphrase, config] =
+            ["passphrase", "rclone.conf"].map(|name| lab.join(name).display().to_string());
+        fs::create_dir(&dir)?;
+        fs::write(&passphrase, "a long passphrase\n")?;
+        fs::write(&config, "")?;
+        write_profile(node, "precious", 10)?;
+        let with_config = |line: &str| line.replace("/etc/muster/rclone.conf", &config);
+        let command = with_config(GUIDE.setting("MUSTER_BACKUP_COMMAND")?);
+        let dir_text = dir.display().to_string();
+        let files = [
+            "--backup-dir",
+            &dir_text,
+            "--backup-passphrase-file",
+            &passphrase,
+        ];
+        let flags = [&files[..], &["--backup-command", &command]].concat();
+        let wait_failing = |wanted: f64| {
+            wait_until("the command to end", TIMEOUT, || {
+                Ok((node.metric("muster_backup_command_failing")? == wanted).then_some(()))
+            })
+        };
+
+        node.stop(TIMEOUT)?;
+        node.start_with(&flags)?;
+        wait_failing(1.0)?;
+        let doctor = node.cli(&["doctor"])?.stdout;
+        ensure!(
+            doctor.contains("the backup command fails") && doctor.contains("offsite"),
+            "{doctor}"
+        );
+        let facts = node.get("/api/v1/nodes/n1/facts")?.1;
+        ensure!(
+            facts.contains("backup_dir") && !facts.contains("--config"),
+            "{facts}"
+        );
+
+        // The same backup is still to be copied after a restart.
+        node.stop(TIMEOUT)?;
+        fs::write(
+            &config,
+            format!("[offsite]\ntype = alias\nremote = {}\n", offsite.display()),
+        )?;
+        node.start_with(&flags)?;
+        wait_until("the copy", TIMEOUT, || {
+            Ok(node
+                .log()
+                .contains("the backup command has succeeded")
+                .then_some(()))
+        })?;
+        wait_failing(0.0)?;
+
+        node.stop(TIMEOUT)?;
+        fs::remove_dir_all(&dir)?;
+        fs::remove_dir_all(node.data_dir())?;
+        let fetch = with_config(GUIDE.line("rclone")?);
+        run(node
+            .host()
+            .command("sh")
+            .args(["-c", &fetch])
+            .current_dir(lab))?;
+        let fetched = lab.join("fetched");
+        let file = fetched.join(backups_in(&fetched)?.pop_last().context("no copy")?);
+        node.cli(&[
+            "restore",
+            &file.display().to_string(),
+            "--passphrase-file",
+            &passphrase,
+        ])?
+        .ok()?;
+        node.start()?;
+        node.wait_serving(TIMEOUT)?;
+        node.cli(&["profiles", "get", "precious"])?.ok().map(drop)
+    })
+}
+
+#[test]
+#[ignore = "needs the lab"]
+fn a_backup_command_that_hangs_is_stopped_and_delays_no_backup() -> Result<()> {
+    let cluster = Cluster::found(1)?;
+    with_logs(&cluster, || {
+        let (node, dir) = (cluster.node(0), cluster.lab().dir().join("backups"));
+        let [passphrase, pids] =
+            ["passphrase", "pids"].map(|name| cluster.lab().dir().join(name).display().to_string());
+        fs::create_dir(&dir)?;
+        fs::write(&passphrase, "a long passphrase\n")?;
+        let (dir_text, command) = (
+            dir.display().to_string(),
+            format!("sleep 600 & echo $! >>{pids}; wait"),
+        );
+        let files = [
+            "--backup-dir",
+            &dir_text,
+            "--backup-passphrase-file",
+            &passphrase,
+        ];
+        let hanging = [
+            "--backup-command",
+            &command,
+            "--backup-command-timeout",
+            "8s",
+        ];
+        node.stop(TIMEOUT)?;
+        node.start_with(&[&files[..], &hanging, &["--backup-every", "2s"]].concat())?;
+        wait_until("doctor to name the time-out", TIMEOUT, || {
+            Ok(node
+                .cli(&["doctor"])?
+                .stdout
+                .contains("was stopped after 8 s")
+                .then_some(()))
+        })?;
+        let started = fs::read_to_string(&pids)?;
+        ensure!(backups_in(&dir)?.len() > started.lines().count());
+        let first = started.lines().next().context("no process")?;
+        wait_until("its child to end", TIMEOUT, || {
+            let command_line = fs::read(format!("/proc/{first}/cmdline")).unwrap_or_default();
+            Ok(command_line.is_empty().then_some(()))
+        })?;
+        node.stop(TIMEOUT).map(drop)
     })
 }
 

@@ -1,6 +1,7 @@
 //! Stories about jobs. Their machines are containers with systemd and the real agent.
 
 mod agents;
+mod ca_rotation;
 mod cluster;
 mod exec;
 mod faults;

@@ -31,10 +31,10 @@ pub struct Server {
     pub address: IpAddr,
     /// Port of the API.
     pub api: u16,
-    /// Port of boot files.
-    pub boot: u16,
+    /// Port of boot files; absent on a witness, as is the next one.
+    pub boot: Option<u16>,
     /// Port of TFTP.
-    pub tftp: u16,
+    pub tftp: Option<u16>,
     /// Port of DHCP; absent if the node serves no DHCP.
     pub dhcp: Option<u16>,
 }

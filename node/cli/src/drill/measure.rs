@@ -69,11 +69,8 @@ pub async fn begin(
             "api",
             web("https", "/readyz".to_owned(), site.at(|it| Some(it.api))),
         ),
-        ("http", web("http", script, site.at(|it| Some(it.boot)))),
-        (
-            "tftp",
-            Prober::Tftp(Turns::new(site.at(|it| Some(it.tftp)))),
-        ),
+        ("http", web("http", script, site.at(|it| it.boot))),
+        ("tftp", Prober::Tftp(Turns::new(site.at(|it| it.tftp)))),
     ];
     let dhcp = async {
         let link = site.link.clone()?;

@@ -75,12 +75,13 @@ fn server(Node { member, .. }: &Node, diagnosis: &Diagnosis) -> Option<Server> {
     let told = told.find(|it| it.name == member.identity.name);
     let configured = |field: &str| told?.configuration.as_ref()?.get(field);
     let port = |value: Option<&Value>| u16::try_from(value?.as_u64()?).ok();
-    let dhcp = configured("dhcp_interfaces").and_then(Value::as_str) != Some("none");
+    let serves = member.identity.witness != Some(true);
+    let dhcp = serves && configured("dhcp_interfaces").and_then(Value::as_str) != Some("none");
     Some(Server {
         address: member.identity.address.parse().ok()?,
         api: member.api_port,
-        boot: member.boot_port,
-        tftp: port(configured("tftp_port")).unwrap_or(69),
+        boot: serves.then_some(member.boot_port),
+        tftp: serves.then(|| port(configured("tftp_port")).unwrap_or(69)),
         dhcp: dhcp.then(|| port(configured("dhcp_port")).unwrap_or(67)),
     })
 }

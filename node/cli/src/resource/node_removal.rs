@@ -87,7 +87,11 @@ async fn wait_for_copies(
 /// Whether there is no other live node that could take a copy.
 async fn is_single_node(context: &Context) -> Result<bool, Error> {
     let cluster = context.client.ask(Call::to(&GET_CLUSTER, &[])).await?;
-    Ok(cluster.nodes.iter().filter(|node| node.status.live).count() < 2)
+    let servers = cluster
+        .nodes
+        .iter()
+        .filter(|node| node.identity.witness != Some(true));
+    Ok(servers.filter(|node| node.status.live).count() < 2)
 }
 
 /// Names the files that are lost with a dead node. Without a terminal the removal goes on, as scripts expect.

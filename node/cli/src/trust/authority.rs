@@ -19,7 +19,7 @@ const LINE_OCTETS: usize = 48;
 pub struct Authority {
     /// Its certificates, and nothing else that their file had.
     pub pem: String,
-    /// Of the first certificate. The ca.pem of a node has only one.
+    /// Of the first certificate. In the ca.pem of a node, that is the CA that signs.
     pub fingerprint: Fingerprint,
 }
 

@@ -42,6 +42,8 @@ impl Cluster {
                 identifiers: vec![*address],
                 macs: vec![*mac],
                 addresses6: Vec::new(),
+                witness: false,
+                room: None,
             });
             let token = None;
             cluster

@@ -93,7 +93,7 @@ impl<'a> PacketView<'a> {
             };
             let live = &self.cluster_view.live;
             self.state
-                .members()
+                .servers()
                 .filter(|member| {
                     member.id == self.service.node
                         || (live.contains(&member.id) && !self.is_unreachable(member))

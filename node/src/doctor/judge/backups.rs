@@ -6,10 +6,10 @@ use super::{Finding, Severity, found, on_node};
 const CHECK: &str = "backups";
 
 pub fn findings(site: &Site) -> Vec<Finding> {
-    let of_nodes = site
-        .nodes
-        .iter()
-        .filter_map(|node| Some(on_node(&node.name, of_node(node)?)));
+    let of_nodes = site.nodes.iter().flat_map(|node| {
+        let findings = of_node(node).into_iter().chain(failed_command(node));
+        findings.map(|finding| on_node(&node.name, finding))
+    });
     of_nodes.chain(coverage(site)).collect()
 }
 
@@ -54,6 +54,17 @@ fn of_node(node: &Node) -> Option<Finding> {
         finding,
         "a restore from this directory would lose more than the schedule allows",
         format!("check {dir} and the passphrase file; the node tries again by itself"),
+    ))
+}
+
+fn failed_command(node: &Node) -> Option<Finding> {
+    let problem = node.backups.as_ref()?.command_problem.as_ref()?;
+    Some(found(
+        Severity::Warning,
+        CHECK,
+        format!("the backup command fails: {problem}"),
+        "the newest backup may not have left the site, so it would be lost with it",
+        "run MUSTER_BACKUP_COMMAND as the user of the node, with a backup as $1; the node tries again by itself",
     ))
 }
 

@@ -18,6 +18,7 @@ pub fn findings(cluster: &ClusterFacts, nodes: &[Node]) -> Vec<Finding> {
     findings.extend(quorum(cluster));
     findings.extend(members(cluster));
     findings.extend(versions(cluster));
+    findings.extend(ca_rotation(cluster));
     findings.extend(subnets(cluster, nodes));
     findings.extend(objects::findings(cluster));
     findings.extend(artifacts(cluster));
@@ -169,6 +170,18 @@ fn versions(cluster: &ClusterFacts) -> Option<Finding> {
             format!("the nodes run different versions: {}", versions.join(", ")),
             "this is normal during an upgrade; new features stay off until all nodes support them",
             "finish the upgrade",
+        )
+    })
+}
+
+fn ca_rotation(cluster: &ClusterFacts) -> Option<Finding> {
+    cluster.rotating_ca.then(|| {
+        found(
+            Severity::Warning,
+            "certificate",
+            "a rotation of the CA has begun, and is not finished",
+            "nodes and agents still trust the old CA, and so whoever has its key",
+            "run `muster cluster rotate-ca`; it names the nodes and agents that lack the new CA",
         )
     })
 }

@@ -96,6 +96,8 @@ fn member(name: &str, address: Ipv4Addr, max_schema: u16) -> Member {
         identifiers: vec![address],
         macs: Vec::new(),
         addresses6: Vec::new(),
+        witness: false,
+        room: None,
     }
 }
 

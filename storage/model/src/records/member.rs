@@ -40,6 +40,12 @@ pub struct Member {
     /// Its stable global IPv6 addresses, while the site has an IPv6 subnet. Since schema 7.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub addresses6: Vec<Ipv6Addr>,
+    /// Whether it only votes: it stores no artifacts and serves no machines. Since schema 8, as is the next field.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub witness: bool,
+    /// The room that it is in, if it says.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub room: Option<String>,
 }
 
 impl Member {

@@ -171,9 +171,7 @@ impl State {
             Command::RaiseSchema { to } => self.raise_schema(context, *to),
             Command::AddJoinToken(token) => self.add_join_token(context, token),
             Command::RevokeJoinTokens => {
-                for hash in self.join_tokens.keys().copied().collect::<Vec<_>>() {
-                    self.put(RowKey::JoinToken(hash), None);
-                }
+                self.revoke_join_tokens();
                 Ok(Effect::Done)
             }
             Command::AddToken(token) => self.add_token(context, token),
@@ -198,6 +196,7 @@ impl State {
             Command::SealJournal(file) => self.seal_journal(file),
             Command::TrimJournal => Ok(self.trim_journal(context)),
             Command::Delivered(delivery) => Ok(self.delivered(delivery)),
+            Command::Keys(command) => self.change_keys(context.at, command),
             Command::AddKey(key) => self.add_key(key),
             Command::DropKeys { below } => self.drop_keys(*below),
             Command::Alert(alert) => {

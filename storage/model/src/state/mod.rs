@@ -54,5 +54,5 @@ pub use load::{DecodedRow, PartialState};
 pub use objects::params::{GLOBAL, Kept, Owner, ParamValue, resolve, value_in};
 pub use power::PAUSED;
 pub use row::{Digest, Row, RowKey, RowWrite};
-pub use table::{ClusterIdentity, EVENTS_MAX, EVENTS_OCTETS_MAX, Gone, Meta, State};
+pub use table::{ClusterIdentity, EVENTS_MAX, EVENTS_OCTETS_MAX, Gone, Meta, NextAuthority, State};
 pub use uses::{Harm, MachineUse, PendingAction, Risk, take_over};

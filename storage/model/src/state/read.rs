@@ -25,6 +25,11 @@ impl State {
         self.members.values().map(|record| &record.object)
     }
 
+    /// The members that serve machines and store artifacts, by id: all but witnesses.
+    pub fn servers(&self) -> impl Iterator<Item = &Member> {
+        self.members().filter(|member| !member.witness)
+    }
+
     /// All members with their revisions and times, by id.
     pub fn member_records(&self) -> impl Iterator<Item = &Record<Member>> {
         self.members.values().map(Arc::as_ref)

@@ -176,6 +176,31 @@ pub struct ClusterIdentity {
     /// The keyring, ordered by number. New secrets are encrypted with the last key. The others only decrypt.
     #[serde(default)]
     pub keyring: Vec<SealedKey>,
+    /// How often the members' key has been replaced, which encrypts all these keys. Since schema 8, as are the next fields.
+    #[serde(default, skip_serializing_if = "is_first_generation")]
+    pub keyring_generation: u32,
+    /// The authority that is to replace this one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub next_ca: Option<NextAuthority>,
+    /// The digest of the first authority, once that has been replaced.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub first_ca_sha256: Option<Sha256>,
+}
+
+fn is_first_generation(generation: &u32) -> bool {
+    *generation == 0
+}
+
+/// An authority that is trusted already, but signs nothing yet.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct NextAuthority {
+    /// Its certificate, as PEM.
+    pub pem: String,
+    /// Its private key, encrypted.
+    pub key_sealed: Octets,
+    /// When the rotation began.
+    pub since: Timestamp,
 }
 
 /// The error for events that are no longer kept.

@@ -80,6 +80,8 @@ fn member(name: &str, last: u8) -> Member {
         identifiers: vec![[10, 77, 0, last].into()],
         macs: Vec::new(),
         addresses6: Vec::new(),
+        witness: false,
+        room: None,
     }
 }
 
@@ -547,6 +549,7 @@ pub fn samples() -> Vec<(&'static str, Command)> {
         (
             "refound",
             Command::Refound(Box::new(Refounding {
+                next_ca_key_sealed: None,
                 cluster_id: Uuid::from_u128(0xc2),
                 ca_key_sealed: Octets(vec![4, 5, 6]),
                 keyring: vec![sealed_key(1)],

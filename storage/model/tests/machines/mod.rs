@@ -122,6 +122,7 @@ impl World {
 
     fn refounding(&self) -> Command {
         Command::Refound(Box::new(Refounding {
+            next_ca_key_sealed: None,
             cluster_id: Uuid::from_u128(2),
             ca_key_sealed: Octets::default(),
             keyring: Vec::new(),

@@ -57,7 +57,7 @@ impl Waker {
 }
 
 async fn ask_all(cluster: &Cluster, wake: Wake) -> (PowerPhase, String) {
-    let nodes = cluster.read(|state| Vec::from_iter(state.members().map(|member| member.id)));
+    let nodes = cluster.read(|state| Vec::from_iter(state.servers().map(|member| member.id)));
     let answers = join_all(nodes.into_iter().map(|node| ask(cluster, node, wake))).await;
     let reached = BTreeSet::from_iter(answers.iter().flatten().flatten());
     if reached.is_empty() {

@@ -43,6 +43,8 @@
     <tr>
       <td>
         <strong>{node.name}</strong>
+        {#if node.witness}<div>witness</div>{/if}
+        {#if node.room}<div>room {node.room}</div>{/if}
         {#each addresses.filter((it) => it.holders.includes(node.name)) as { address } (address)}
           <div>virtual IP <span class="mono">{address.split('/')[0]}</span></div>
         {/each}

@@ -7,6 +7,7 @@ use uuid::Uuid;
 
 use super::transitions::RowsBefore;
 use crate::access::Target;
+use crate::command::KeyCommand;
 use crate::command::{DiscoveryCommand, JobCommand, PowerCommand, PutMode};
 use crate::event::{Action, Subject};
 use crate::journal::{Act, Body, Ending, LeasePeriod, Proof, Stream};
@@ -20,6 +21,30 @@ use crate::{
 impl Context<'_> {
     pub fn act(&self, action: &str, kind: &str, key: &str) -> Act {
         Act::new(self.actor.clone(), self.origin.cloned(), action, kind, key)
+    }
+}
+
+fn act_on_keys(context: Context<'_>, command: &KeyCommand) -> Act {
+    let on_ca = |detail: String| Act {
+        detail,
+        ..context.act("updated", "cluster", "")
+    };
+    match command {
+        KeyCommand::ReplaceKeyring { keyring, .. } => {
+            let newest = keyring.last().map_or(0, |key| key.id);
+            Act {
+                detail: "with a new keyring".to_owned(),
+                ..context.act("created", "key", &newest.to_string())
+            }
+        }
+        KeyCommand::BeginCaRotation { pem, .. } => on_ca(format!(
+            "trusts the new CA {} too",
+            crate::Sha256::of(pem.as_bytes())
+        )),
+        KeyCommand::FinishCaRotation { ca_sha256 } => {
+            on_ca(format!("trusts only the new CA {ca_sha256}"))
+        }
+        KeyCommand::CancelCaRotation => on_ca("has cancelled the rotation of its CA".to_owned()),
     }
 }
 
@@ -148,6 +173,7 @@ impl State {
         Some(match command {
             Command::Found(_) => context.act("founded", "cluster", ""),
             Command::Refound(_) => context.act("restored", "cluster", ""),
+            Command::Keys(command) => act_on_keys(context, command),
             Command::AddKey(key) => context.act("created", "key", &key.id.to_string()),
             Command::DropKeys { below } => Act {
                 detail: format!("all keys below {below}"),

@@ -66,7 +66,7 @@ impl State {
         })
     }
 
-    fn cluster_now(&self) -> Result<ClusterIdentity, Rejection> {
+    pub(super) fn cluster_now(&self) -> Result<ClusterIdentity, Rejection> {
         let cluster = self.cluster().cloned();
         cluster.ok_or_else(|| Rejection::Conflict("the cluster does not exist yet".into()))
     }

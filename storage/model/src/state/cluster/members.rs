@@ -6,7 +6,7 @@ use crate::access::ADMIN;
 use crate::command::{Effect, Founding, Refounding, Rejection};
 use crate::event::{Action, Subject};
 use crate::state::row::{Row, RowKey};
-use crate::state::table::{ClusterIdentity, Context, Meta, State};
+use crate::state::table::{ClusterIdentity, Context, Meta, NextAuthority, State};
 use crate::{
     Feature, Identifier, JoinToken, Member, NodeId, Object, Record, Settings, Sha256, Timestamp,
     User,
@@ -28,6 +28,9 @@ impl State {
                 ca_pem: founding.ca_pem.clone(),
                 ca_key_sealed: founding.ca_key_sealed.clone(),
                 keyring: founding.keyring.clone(),
+                keyring_generation: 0,
+                next_ca: None,
+                first_ca_sha256: None,
             })),
         );
         let member = Member {
@@ -72,6 +75,8 @@ impl State {
         let Some(cluster) = self.cluster.as_deref().cloned() else {
             return Err(Rejection::Conflict("the cluster does not exist yet".into()));
         };
+        // The agents may have finished the rotation after the backup was made.
+        let next_ca = cluster.next_ca.zip(refounding.next_ca_key_sealed.clone());
         self.put(
             RowKey::Cluster,
             Some(Row::Cluster(ClusterIdentity {
@@ -79,6 +84,9 @@ impl State {
                 ca_pem: cluster.ca_pem,
                 ca_key_sealed: refounding.ca_key_sealed.clone(),
                 keyring: refounding.keyring.clone(),
+                keyring_generation: 0,
+                next_ca: next_ca.map(|(next, key_sealed)| NextAuthority { key_sealed, ..next }),
+                first_ca_sha256: cluster.first_ca_sha256,
             })),
         );
         for node in self.members.keys().copied().collect::<Vec<_>>() {
@@ -127,6 +135,12 @@ impl State {
         };
         self.write_member(context, member, Action::Created);
         Ok(Effect::Member(id))
+    }
+
+    pub(in crate::state) fn revoke_join_tokens(&mut self) {
+        for hash in self.join_tokens.keys().copied().collect::<Vec<_>>() {
+            self.put(RowKey::JoinToken(hash), None);
+        }
     }
 
     pub(in crate::state) fn update_member(

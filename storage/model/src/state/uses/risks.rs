@@ -96,6 +96,7 @@ macro_rules! harmless {
             | Command::AddToken(_)
             | Command::RevokeTokens { .. }
             | Command::AddKey(_)
+            | Command::Keys(_)
             | Command::DropKeys { .. }
             | Command::Alert(_)
             | Command::Report { .. }

@@ -47,7 +47,7 @@ classify! {
     // Credentials and keys.
     spares:
         AddJoinToken RevokeJoinTokens AddToken RevokeToken RevokeTokens TokensUsed SignOn EndSessions SetProviderKeys
-        AddKey DropKeys;
+        AddKey DropKeys Keys;
 }
 
 classify! { ClaimCommand touches: Offer Withdraw Claim Release Finish Reseal Extend Expire Transfer Seal Rebuild; }

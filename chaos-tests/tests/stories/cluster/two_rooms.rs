@@ -1,0 +1,225 @@
+//! Two rooms with one node each, and a witness that is 80 ms away.
+
+use std::fs;
+use std::time::Duration;
+
+use anyhow::{Context, Result, ensure};
+use muster_chaos::clients::dhcp::{Client, Port};
+use muster_chaos::faults::network;
+use muster_chaos::faults::slow_link::SlowLink;
+use muster_chaos::lab::cluster::Cluster;
+use muster_chaos::lab::node::{Answer, Node};
+use muster_chaos::lab::{Host, content, service_address, wait_until};
+use serde_json::Value;
+
+use super::operator::{wait_all_healthy, write_profile};
+use crate::guide::Guide;
+use crate::{MAC, TIMEOUT, curl, with_logs};
+
+const GUIDE: Guide = Guide(include_str!("../../../../docs/operate/two-rooms.md"));
+
+const ROOMS: [&str; 2] = ["a", "b"];
+const WITNESS: usize = 2;
+
+const OBJECTS: &str = "
+kind: bootenv
+name: live
+kernel: live/vmlinuz
+---
+kind: machine
+name: m1
+macs: ['52:54:00:00:00:50']
+bootenv: live
+";
+
+fn site() -> Result<Cluster> {
+    let mut cluster = Cluster::found(2)?;
+    for (node, room) in cluster.nodes().iter().zip(ROOMS) {
+        node.stop(TIMEOUT)?;
+        node.start_with(&["--room", room])?;
+        cluster.wait_settled(TIMEOUT)?;
+    }
+    let witness = cluster.prepare_joiner()?;
+    ensure!(
+        GUIDE.setting("MUSTER_ROOM")? == ROOMS[0] && GUIDE.setting("MUSTER_WITNESS")? == "true"
+    );
+    cluster.node(witness).start_with(&["--witness"])?;
+    wait_all_healthy(&cluster)?;
+    Ok(cluster)
+}
+
+/// Uploads a file whose contents are its path.
+fn upload(cluster: &Cluster, node: &Node, path: &str, flags: &[&str]) -> Result<Answer> {
+    let file = cluster.lab().dir().join("upload");
+    fs::write(&file, path)?;
+    let file = file.display().to_string();
+    node.cli(&[&["artifacts", "upload", &file, "--path", path], flags].concat())
+}
+
+/// Waits until `cluster status` says for each room whether the site survives its loss.
+fn wait_survives(node: &Node, wanted: [bool; 2]) -> Result<()> {
+    wait_until("the verdicts on the rooms", TIMEOUT, || {
+        let status: Value = GUIDE.run(node, "cluster status")?.json()?;
+        let rooms = status["rooms"].as_array().context("no rooms")?;
+        let verdicts = rooms.iter().map(|room| room["survives_loss"] == true);
+        ensure!(verdicts.eq(wanted), "{status:#}");
+        Ok(Some(()))
+    })
+}
+
+/// A new client gets a lease, and a machine its script and its kernel at the virtual IP.
+fn lease_and_boot(cluster: &Cluster, machine: &Host, number: u32) -> Result<()> {
+    let lease = Port::direct(machine)?.bind(&Client::numbered(1, number).pxe())?;
+    let witness = cluster.node(WITNESS).address();
+    ensure!(lease.server() != Some(witness), "{lease:?}");
+    let base = format!("http://{}:8091", service_address::ADDRESS);
+    let get = |path: &str| {
+        wait_until(path, TIMEOUT, || {
+            curl(machine, &["--max-time", "2", &format!("{base}/{path}")]).map(Some)
+        })
+    };
+    let script = get(&format!("boot.ipxe?mac={MAC}"))?;
+    ensure!(
+        script.contains("live/vmlinuz") && !script.contains(&witness.to_string()),
+        "{script}"
+    );
+    ensure!(get("artifacts/live/vmlinuz")? == "live/vmlinuz");
+    Ok(())
+}
+
+#[test]
+#[ignore = "needs the lab"]
+fn each_room_in_turn_loses_power_while_machines_lease_and_boot() -> Result<()> {
+    let cluster = site()?;
+    with_logs(&cluster, || {
+        let witness = cluster.node(WITNESS);
+        // Only one end delays, so it takes the whole round trip.
+        let _far = SlowLink::new(witness.host(), 2 * Duration::from_millis(80), 100)?;
+        upload(&cluster, cluster.node(0), "live/vmlinuz", &[])?.ok()?;
+        cluster.apply(&format!("{}---{OBJECTS}", content::SUBNET))?;
+        service_address::set(&cluster)?;
+        let machine = cluster.lab().host("m1", Some([10, 77, 0, 50].into()))?;
+
+        for (number, (dark, lit)) in (1..).zip([(0, 1), (1, 0)]) {
+            let (lost, survivor) = (cluster.node(dark), cluster.node(lit));
+            wait_survives(survivor, [true, true])?;
+            cluster.transfer(dark)?;
+            // Without power, a host does not even refuse connections.
+            let silence = network::cut(lost.host())?;
+            lost.kill()?;
+            lease_and_boot(&cluster, &machine, number)?;
+            wait_until("the other room to lead", TIMEOUT, || {
+                Ok((cluster.leader()? == lit).then_some(()))
+            })?;
+            wait_survives(survivor, [dark == 0, dark == 1])?;
+            let doctor = survivor.cli(&["doctor"])?.stdout;
+            ensure!(
+                doctor.contains(&format!("the loss of room `{}`", ROOMS[lit])),
+                "{doctor}"
+            );
+
+            let path = format!("late-{number}");
+            let refused = upload(&cluster, survivor, &path, &[])?;
+            let flag = GUIDE
+                .line("muster artifacts upload")?
+                .rsplit(' ')
+                .next()
+                .unwrap_or_default();
+            ensure!(
+                refused.code != 0 && refused.stderr.contains(flag),
+                "{refused:?}"
+            );
+            upload(&cluster, survivor, &path, &[flag])?.ok()?;
+
+            silence.heal();
+            lost.start_with(&["--room", ROOMS[dark]])?;
+            wait_all_healthy(&cluster)?;
+        }
+        wait_survives(witness, [true, true])?;
+        let artifacts: Vec<Value> = witness.cli(&["artifacts", "list"])?.json()?;
+        for artifact in &artifacts {
+            ensure!(
+                artifact["holders"] == serde_json::json!(["n1", "n2"]),
+                "{artifact}"
+            );
+        }
+        Ok(())
+    })
+}
+
+#[test]
+#[ignore = "needs the lab"]
+fn a_witness_that_has_to_win_an_election_hands_over() -> Result<()> {
+    let cluster = site()?;
+    with_logs(&cluster, || {
+        let [first, second, witness] = [0, 1, WITNESS].map(|index| cluster.node(index));
+        cluster.transfer(0)?;
+        second.stop(TIMEOUT)?;
+        write_profile(first, "only-on-the-witness", 10)?;
+        first.kill()?;
+        second.start_with(&["--room", ROOMS[1]])?;
+        wait_until("the server to lead", TIMEOUT, || {
+            Ok((cluster.leader()? == 1).then_some(()))
+        })?;
+        second
+            .cli(&["profiles", "get", "only-on-the-witness"])?
+            .ok()?;
+        let refused = second.cli(&["cluster", "transfer", witness.name()])?;
+        ensure!(refused.stderr.contains("is a witness"), "{refused:?}");
+        Ok(())
+    })
+}
+
+#[test]
+#[ignore = "needs the lab"]
+fn a_witness_stays_one_and_serves_no_machines() -> Result<()> {
+    let cluster = site()?;
+    with_logs(&cluster, || {
+        let [first, second, witness] = [0, 1, WITNESS].map(|index| cluster.node(index));
+        cluster.apply(content::SUBNET)?;
+        upload(&cluster, first, "live/vmlinuz", &[])?.ok()?;
+        witness.stop(TIMEOUT)?;
+        witness.start()?;
+        wait_all_healthy(&cluster)?;
+
+        let sockets = witness.host().run("ss", &["-Htuln"])?;
+        let ports = sockets
+            .lines()
+            .filter_map(|line| line.split_whitespace().nth(4)?.rsplit(':').next());
+        ensure!(
+            ports
+                .into_iter()
+                .all(|port| ["8092", "8093"].contains(&port)),
+            "{sockets}"
+        );
+        let refused = upload(&cluster, witness, "other", &["--timeout", "1s"])?;
+        ensure!(refused.stderr.contains("is a witness"), "{refused:?}");
+        let findings: Vec<Value> = witness.cli(&["doctor"])?.json()?;
+        let is_about_it =
+            |finding: &&Value| finding["node"] == "n3" || finding["check"] == "artifacts";
+        // The limit of open files is that of the test.
+        let found = findings
+            .iter()
+            .filter(is_about_it)
+            .find(|finding| finding["check"] != "files");
+        ensure!(found.is_none(), "{found:?}");
+
+        let drained = GUIDE.run(first, "cluster drain")?.ok()?;
+        ensure!(
+            drained.stderr.contains("the loss of room `b`"),
+            "{drained:?}"
+        );
+        first.stop(TIMEOUT)?;
+        first.start_with(&["--witness"])?;
+        ensure!(first.wait_end(TIMEOUT)? == Some(2), "{}", first.log_tail(5));
+        first.start()?;
+        wait_all_healthy(&cluster)?;
+        second.cli(&["cluster", "remove", "n1"])?.ok()?;
+        let last = second.cli(&["cluster", "remove", "n2"])?;
+        ensure!(
+            last.stderr.contains("only a witness would be left"),
+            "{last:?}"
+        );
+        Ok(())
+    })
+}

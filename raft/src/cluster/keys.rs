@@ -1,0 +1,125 @@
+//! The keys of the cluster's secrets, and how they and the CA are replaced (ADR 49).
+
+use futures::future::join_all;
+use muster_storage::command::KeyCommand;
+use muster_storage::model::Sha256;
+use muster_storage::state::ClusterIdentity;
+use muster_storage::{Command, Feature, NodeId, State};
+
+use super::Cluster;
+use crate::Error;
+use crate::keyring::Keyring;
+use crate::proposals::Author;
+use crate::tls::{Authority, Sealer};
+
+impl Cluster {
+    /// The keys of the cluster's secrets.
+    pub fn keyring(&self) -> Result<Keyring, Error> {
+        self.parts.secrets.keyring()
+    }
+
+    /// Adds a key to the cluster's keyring, which seals everything from now on. Returns its number.
+    ///
+    /// From schema 8 on, the members' key is replaced with it, so a node that was removed cannot open the new key.
+    pub async fn add_key(&self, author: impl Into<Author>) -> Result<u32, Error> {
+        // A node that was removed a moment ago must get nothing.
+        self.parts.reads.barrier().await?;
+        let cluster = self.parts.secrets.identity()?;
+        let sealer = self.parts.secrets.sealer(&cluster)?;
+        let keyring = Keyring::open(&cluster, &sealer)?.with_new_key();
+        let command = if self.supports(Feature::KeyRotation) {
+            self.replacement(&cluster, &sealer, &keyring).await?.into()
+        } else {
+            let key = keyring.sealed(&sealer)?.pop();
+            Command::AddKey(key.ok_or_else(|| Error::Corrupt("a key is missing".into()))?)
+        };
+        self.change_keys(author.into(), command).await?;
+        keyring.newest_id()
+    }
+
+    /// Gives the members a new key, and returns the command that puts it into use.
+    async fn replacement(
+        &self,
+        cluster: &ClusterIdentity,
+        old: &Sealer,
+        keyring: &Keyring,
+    ) -> Result<KeyCommand, Error> {
+        let (new, generation) = (
+            Sealer::generate(),
+            cluster.keyring_generation.saturating_add(1),
+        );
+        let reseal = |authority: Authority| authority.sealed_key(&new, cluster.id);
+        let command = KeyCommand::ReplaceKeyring {
+            generation,
+            trusted_sha256: Sha256::of(cluster.trusted_pem().as_bytes()),
+            ca_key_sealed: reseal(Authority::open(cluster, old)?)?,
+            next_ca_key_sealed: Authority::open_next(cluster, old)?
+                .map(reseal)
+                .transpose()?,
+            keyring: keyring.sealed(&new)?,
+        };
+        self.parts.credentials.distribute(generation, &new).await?;
+        Ok(command)
+    }
+
+    /// Replaces the keyring, and then adds a second CA. Does nothing if there is one already.
+    pub async fn begin_ca_rotation(&self, author: Author) -> Result<(), Error> {
+        self.parts.reads.barrier().await?;
+        if !self.supports(Feature::KeyRotation) {
+            return Err(Error::Refused(
+                "the CA can be replaced only after the upgrade is finished; run `muster cluster finalize`".into(),
+            ));
+        }
+        let secrets = &self.parts.secrets;
+        if secrets.identity()?.next_ca.is_some() {
+            return Ok(());
+        }
+        self.add_key(author.clone()).await?;
+        let cluster = secrets.identity()?;
+        let next = Authority::generate_successor(cluster.id)?;
+        let command = KeyCommand::BeginCaRotation {
+            generation: cluster.keyring_generation,
+            pem: next.pem().to_owned(),
+            key_sealed: next.sealed_key(&secrets.sealer(&cluster)?, cluster.id)?,
+        };
+        self.change_keys(author, command.into()).await
+    }
+
+    /// Makes the second CA the only one, if it has this digest. The live nodes then show certificates of it.
+    pub async fn finish_ca_rotation(&self, ca_sha256: Sha256, author: Author) -> Result<(), Error> {
+        let command = KeyCommand::FinishCaRotation { ca_sha256 };
+        self.change_keys(author, command.into()).await
+    }
+
+    /// Drops the second CA, if there is one.
+    pub async fn cancel_ca_rotation(&self, author: Author) -> Result<(), Error> {
+        if self.read_linear(State::is_rotating_ca).await? {
+            self.change_keys(author, KeyCommand::CancelCaRotation.into())
+                .await?;
+        }
+        Ok(())
+    }
+
+    /// The members that do not use the keys of this node's state yet, with the reasons.
+    pub async fn nodes_with_old_keys(&self) -> Vec<(NodeId, Error)> {
+        let revision = self.read(State::revision);
+        let sync = async |member: NodeId| {
+            let synced = self.parts.credentials.request_sync(member, revision).await;
+            Some((member, synced.err()?))
+        };
+        let answers = join_all(self.parts.node.members().into_iter().map(sync)).await;
+        answers.into_iter().flatten().collect()
+    }
+
+    /// Commits a change of the keys, and has the live nodes follow it.
+    async fn change_keys(&self, author: Author, command: Command) -> Result<(), Error> {
+        let outcome = self.parts.proposals.command(author, command).await?;
+        self.applied(outcome.revision).await;
+        if let Err(rejection) = outcome.result {
+            return Err(Error::Refused(rejection.to_string()));
+        }
+        // The others follow when they can.
+        self.nodes_with_old_keys().await;
+        Ok(())
+    }
+}
