@@ -26,7 +26,7 @@ suites := python3 -B $(scripts)/suites
 	check test test-slow test-delivery test-docs suite suites suites-status suites-stop no-suite-due \
 	test-long test-content test-api test-media test-package test-upgrade test-firmware test-systems e2e-debian proof rules sim \
 	chaos fuzz bench bench-headline bench-dhcp bench-boot bench-jobs lint lint-console lint-shell lint-licences lint-advisories lint-workflows fmt clean \
-	root host demo-host rocksdb setup previous payload content-lab kubernetes-lab netbox-lab terraform-lab compile-tests package-lab
+	root host demo-host rocksdb setup previous payload container-lab content-lab kubernetes-lab netbox-lab terraform-lab compile-tests package-lab
 
 # Building
 
@@ -379,6 +379,9 @@ payload: setup agent
 
 content-lab: payload
 	$(timed) "get talosctl" $(scripts)/talosctl.sh
+
+container-lab: setup
+	$(timed) "make the machine for Docker" $(scripts)/container-lab.sh
 
 kubernetes-lab: setup agent
 	$(timed) "make the machines for Kubernetes" $(scripts)/kubernetes-root.sh

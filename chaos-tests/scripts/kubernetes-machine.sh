@@ -10,13 +10,16 @@
 #   kubernetes-machine.sh wipe DIR            cuts its power, and leaves its disk as after a new install
 #
 # The last part of DIR is its host name, and the name of its port on BRIDGE in the network namespace NAMESPACE.
-# kubernetes-root.sh and kubernetes-programs.sh must have run.
+# kubernetes-root.sh and kubernetes-programs.sh must have run, unless MACHINE_SYSTEM names another root, and
+# MACHINE_PROGRAMS another folder for /opt/lab.
 #
 # It shares the kernel with the host, and must not change it. A kubelet would: so /proc/sys and /sys are read-only,
 # apart from what belongs to its own network.
 set -euo pipefail
 PATH=$PATH:/usr/sbin:/sbin
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/muster
+system=${MACHINE_SYSTEM:-$cache/kubernetes-root/root}
+programs=${MACHINE_PROGRAMS:-$cache/kubernetes}
 path_inside=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 
 # What a kubelet writes unless it finds it. It gets plain files with these values.
@@ -108,8 +111,8 @@ own_cgroup() {
 }
 
 boot() {
-    [ -d "$cache/kubernetes-root/root" ] || fail "there is nothing to boot; run kubernetes-root.sh"
-    [ -d "$cache/kubernetes" ] || fail "the programs are missing; run kubernetes-programs.sh"
+    [ -d "$system" ] || fail "there is nothing to boot; run kubernetes-root.sh"
+    [ -d "$programs" ] || fail "the programs are missing; run kubernetes-programs.sh"
     ! is_on || fail "$name is running already"
     cut_power
     plug_in
@@ -161,12 +164,12 @@ mount_disk() {
     # `volatile` never waits for the disk of the host, and leaves a mark in `work`.
     rm -rf "$dir/work"
     mkdir -p "$dir/work" "$root"
-    mount -t overlay overlay -o "volatile,lowerdir=$cache/kubernetes-root/root,upperdir=$dir/disk/upper,workdir=$dir/work" "$root"
+    mount -t overlay overlay -o "volatile,lowerdir=$system,upperdir=$dir/disk/upper,workdir=$dir/work" "$root"
     for folder in "${plain_folders[@]}"; do
         mkdir -p "$dir/disk/$folder" "$root/$folder"
         mount --bind "$dir/disk/$folder" "$root/$folder"
     done
-    mount --bind -o ro "$cache/kubernetes" "$root/opt/lab"
+    mount --bind -o ro "$programs" "$root/opt/lab"
     mount -t tmpfs -o mode=755 tmpfs "$root/run"
 }
 

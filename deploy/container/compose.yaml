@@ -14,7 +14,6 @@ x-node: &node
   read_only: true
   tmpfs: [/tmp]
   ulimits:
-    nofile: 65536
     core: 0
   # SIGTERM hands leadership over and drains for at most 10 s; threads then have 2 s to end.
   stop_grace_period: 30s

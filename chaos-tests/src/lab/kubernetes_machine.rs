@@ -36,6 +36,8 @@ pub struct KubernetesMachine {
     mac: String,
     /// The lab must last as long as the machine, whose files are in its folder.
     lab: Lab,
+    /// The folder of `container-lab.sh`, if it boots that in place of the system for Kubernetes.
+    container_lab: Option<PathBuf>,
 }
 
 impl KubernetesMachine {
@@ -47,7 +49,23 @@ impl KubernetesMachine {
         );
         payload::kubernetes_root()?;
         payload::kubernetes()?;
+        let machine = Self::plug_in(lab, number, None)?;
+        let second = format!("10.78.0.{}/24", 200 + number);
+        run(machine.script("add-nic").args(["br1", &second]))?;
+        machine.switch_on()?;
+        Ok(machine)
+    }
+
+    /// Plugs in the machine `m1` with one NIC, and boots it with Docker in place of Kubernetes.
+    pub fn with_docker(lab: &Lab) -> Result<Self> {
+        let machine = Self::plug_in(lab, 1, Some(payload::container_lab()?))?;
+        machine.switch_on()?;
+        Ok(machine)
+    }
+
+    fn plug_in(lab: &Lab, number: u8, container_lab: Option<PathBuf>) -> Result<Self> {
         let machine = Self {
+            container_lab,
             name: format!("m{number}"),
             address: Ipv4Addr::new(10, 77, 0, 200 + number),
             mac: format!("52:54:00:00:01:{number:02x}"),
@@ -60,9 +78,6 @@ impl KubernetesMachine {
             .arg(ROUTER.to_string())
             .arg(&machine.mac);
         run(&mut make)?;
-        let second = format!("10.78.0.{}/24", 200 + number);
-        run(machine.script("add-nic").args(["br1", &second]))?;
-        machine.switch_on()?;
         Ok(machine)
     }
 
@@ -134,7 +149,12 @@ impl KubernetesMachine {
     /// Imports an archive of container images, because the lab has no registry to pull from.
     pub fn import_images(&self, archive: &Path) -> Result<()> {
         let import = ["ctr", "--namespace", "k8s.io", "images", "import", "-"];
-        run(self.script("run").args(import).stdin(File::open(archive)?)).map(drop)
+        self.feed(&import, archive)
+    }
+
+    /// Runs a command in it, with a file of this host as its input.
+    pub fn feed(&self, command: &[&str], file: &Path) -> Result<()> {
+        run(self.script("run").args(command).stdin(File::open(file)?)).map(drop)
     }
 
     /// Runs `kubectl` on a control plane, as the administrator. A shell splits the arguments.
@@ -159,6 +179,10 @@ impl KubernetesMachine {
     fn script(&self, verb: &str) -> Command {
         let mut command = Command::new(project::file("chaos-tests/scripts/kubernetes-machine.sh"));
         command.arg(verb).arg(self.dir()).stdin(Stdio::null());
+        if let Some(dir) = &self.container_lab {
+            command.env("MACHINE_SYSTEM", dir.join("root"));
+            command.env("MACHINE_PROGRAMS", dir.join("programs"));
+        }
         command
     }
 }

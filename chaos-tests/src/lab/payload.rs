@@ -147,6 +147,11 @@ pub fn kubernetes_root() -> Result<PathBuf> {
     Ok(assemble("kubernetes-root", &["root"])?.join("root"))
 }
 
+/// A Debian with Docker, and the base of the container image.
+pub fn container_lab() -> Result<PathBuf> {
+    assemble("container-lab", &["root", "programs"])
+}
+
 /// Two versions of Kubernetes that follow each other.
 pub const KUBERNETES_VERSIONS: [&str; 2] = ["1.33.4", "1.34.3"];
 
@@ -203,7 +208,7 @@ fn make(name: &str, options: &[&str], dir: &Path, files: &[&str]) -> Result<()> 
         "disk" => "scripts/small-disk-image.sh".to_owned(),
         "ipxe" => "scripts/newer-ipxe.sh".to_owned(),
         "kubernetes" => "scripts/kubernetes-programs.sh".to_owned(),
-        "kubernetes-root" | "kubernetes-keystone" | "kubernetes-debian-13" => {
+        "container-lab" | "kubernetes-root" | "kubernetes-keystone" | "kubernetes-debian-13" => {
             format!("scripts/{name}.sh")
         }
         "opentofu" => "scripts/opentofu.sh".to_owned(),

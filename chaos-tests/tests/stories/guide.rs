@@ -16,6 +16,14 @@ impl Guide {
             .with_context(|| format!("no line of the guide begins with `{start}`"))
     }
 
+    /// The first block of code that begins with these words.
+    pub fn block(&self, start: &str) -> Result<&'static str> {
+        let mut blocks = self.0.split("```").map(str::trim);
+        blocks
+            .find(|block| block.starts_with(start))
+            .with_context(|| format!("no block of the guide begins with `{start}`"))
+    }
+
     /// The value of a line of `muster.env`.
     pub fn setting(&self, name: &str) -> Result<&'static str> {
         let (_, value) = self.line(name)?.split_once('=').context("no value")?;

@@ -20,6 +20,7 @@ mod bench;
 mod boot;
 mod cluster;
 mod console;
+mod container;
 mod demo;
 mod dhcp;
 mod emulated;
