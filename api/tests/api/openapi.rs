@@ -141,10 +141,10 @@ async fn answers_have_the_fields_of_their_schemas_and_searches_know_them() {
         match resource {
             Resource::Objects(_) => assert!(shown.is_subset(&known), "{all}: {shown:?}"),
             Resource::Leases => assert_eq!(shown, known),
-            // A healthy node has no reason, and a single one no round trips.
+            // A healthy node has no reason, and a single one has no round trips, names no room and is no witness.
             Resource::Nodes => assert_eq!(
                 Vec::from_iter(known.symmetric_difference(&shown).map(ToString::to_string)),
-                ["health_reason", "round_trips_ms"]
+                ["health_reason", "room", "round_trips_ms", "witness"]
             ),
         }
         known.remove("password");
