@@ -22,6 +22,7 @@ mod leases;
 mod machines;
 mod members;
 mod names;
+mod netplan;
 mod objects;
 mod params;
 mod promises;
