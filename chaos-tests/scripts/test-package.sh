@@ -277,10 +277,10 @@ inside() {
     install_fails 'MUSTER_FOUND=true MUSTER_JOIN=192.0.2.11:8093' 'set either'
     install_fails 'MUSTER_JOIN=192.0.2.11:8093' 'MUSTER_JOIN needs MUSTER_JOIN_TOKEN'
     install_fails 'MUSTER_FOUND=true MUSTER_ADVERTISE=nowhere' 'the node did not start'
-    export_before='export MUSTER_ADVERTISE=192.0.2.12; ' follow node2 2
+    export_before='export MUSTER_ADVERTISE=192.0.2.12 MUSTER_WITNESS=false; ' follow node2 2
     follow node3 2
     equal "what node2 was told" "$(on node2 'grep -v ^# /etc/muster/muster.env | grep . | sort')" \
-        $'MUSTER_ADVERTISE=192.0.2.12\nMUSTER_JOIN=192.0.2.11:8093\nMUSTER_JOIN_TOKEN_FILE=/etc/muster/join-token'
+        $'MUSTER_ADVERTISE=192.0.2.12\nMUSTER_JOIN=192.0.2.11:8093\nMUSTER_JOIN_TOKEN_FILE=/etc/muster/join-token\nMUSTER_WITNESS=false'
     equal "the join token" "$(on node2 'stat -c %a:%U:%G /etc/muster/join-token')" 640:root:muster
     until_so "a cluster of three voters" eval "[ \$(voters node1) = 3 ]"
     for node in 1 2 3; do check_process "node$node"; done
