@@ -11,7 +11,7 @@ use parking_lot::Mutex;
 
 use crate::mutant::Mutant;
 use crate::run::{Report, run};
-use crate::{claims, jobs};
+use crate::{claims, jobs, reservations};
 
 /// Tells the child which seed to run, and with what broken.
 const SEED: &str = "MUSTER_SIM_SEED";
@@ -83,6 +83,16 @@ fn report(seed: u64, mutant: Option<Mutant>) -> Result<Report, String> {
         .ok_or_else(|| format!("{said}{}", String::from_utf8_lossy(&output.stderr)))
 }
 
+/// Whether a seed has the workload in which a mutant can show.
+fn can_catch(seed: u64, mutant: Mutant) -> bool {
+    match mutant {
+        Mutant::UnblockAlone => reservations::is_in(seed, Some(mutant)),
+        _ if mutant.needs_jobs() => jobs::is_in(seed),
+        _ if mutant.needs_claims() => claims::is_in(seed, Some(mutant)),
+        _ => true,
+    }
+}
+
 /// Runs seeds, as many at a time as there are processors, until `enough` says so.
 fn many(
     seeds: Range<u64>,
@@ -99,10 +109,7 @@ fn many(
                     if seed >= seeds.end {
                         return;
                     }
-                    if mutant.is_some_and(Mutant::needs_jobs) && !jobs::is_in(seed) {
-                        continue;
-                    }
-                    if mutant.is_some_and(Mutant::needs_claims) && !claims::is_in(seed, mutant) {
+                    if mutant.is_some_and(|mutant| !can_catch(seed, mutant)) {
                         continue;
                     }
                     if enough(seed, &report(seed, mutant)) {
@@ -304,7 +311,7 @@ mutants! {
     send_without_quorum: SendWithoutQuorum by 3,
     send_after_permit: SendAfterPermit by 3,
     flash_again: FlashAgain by 3,
-    script_before_commit: ScriptBeforeCommit by 8,
+    script_before_commit: ScriptBeforeCommit by 12,
     script_from_old_state: ScriptFromOldState by 4,
     script_to_any_agent: ScriptToAnyAgent by 4,
     place_without_quorum: PlaceWithoutQuorum by 4,
@@ -312,5 +319,5 @@ mutants! {
     search_then_claim: SearchThenClaim by 2,
     drop_late_answers: DropLateAnswers by 3,
     remove_last_copy: RemoveLastCopy by 2,
-    unblock_alone: UnblockAlone by 1,
+    unblock_alone: UnblockAlone by 9,
 }

@@ -6,9 +6,13 @@ use std::time::Duration;
 
 use anyhow::{Context, Result};
 
-use crate::lab::Host;
+use crate::lab::cluster::Cluster;
+use crate::lab::node::binary;
+use crate::lab::{Host, Lab};
 
 const LIBRARY: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/libslow_sync.so"));
+
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The sync time of one node.
 #[derive(Debug)]
@@ -44,4 +48,25 @@ impl SlowDisk {
     pub fn set(&self, sync: Duration) -> Result<()> {
         fs::write(&self.setting, sync.as_millis().to_string()).context("setting a sync time")
     }
+}
+
+/// Starts three nodes, and then makes each of their syncs take this much longer.
+pub fn found_cluster(lab: Lab, sync: Duration) -> Result<Cluster> {
+    let mut cluster = Cluster::empty(lab);
+    let mut disks = Vec::new();
+    for number in 0..3 {
+        let index = match number {
+            0 => cluster.prepare_founder()?,
+            _ => cluster.prepare_joiner()?,
+        };
+        let node = cluster.node_mut(index);
+        let disk = SlowDisk::of(node.host())?;
+        node.set_program(&binary()?, &disk.environment(Vec::new()));
+        node.start()?;
+        node.wait_serving(TIMEOUT)?;
+        disks.push(disk);
+    }
+    cluster.wait_settled(TIMEOUT)?;
+    disks.iter().try_for_each(|disk| disk.set(sync))?;
+    Ok(cluster)
 }

@@ -1,34 +1,25 @@
 //! Making log entries, at the leader: all proposals that wait there go into one entry, with the time.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use muster_storage::Entry;
 use openraft::errors::{ClientWriteError, RaftError};
-use tokio::sync::{Notify, Semaphore, mpsc};
+use tokio::sync::mpsc;
 use tokio::time::Instant;
 
 use super::batch::{BATCH_BYTES, Batches, Limits};
 use super::ticket::{Ticket, Why, are_leases, encode, give_up_late, settle};
+use super::window::SendWindow;
 use crate::cluster_time;
 use crate::node::Node;
 use crate::types::EntryBytes;
 
-/// Log entries on their way.
-const ENTRIES_IN_FLIGHT: usize = 8;
-/// While other entries are on their way, a new one is made as soon as this many proposals wait.
-/// Fewer wait until one of those entries is done. An entry costs the nodes as much as about ten
-/// proposals, so larger entries save time on a busy node.
-const GATHERED: usize = 128;
-/// How long fewer wait at most. If commits are slow they wait longer, so that the entries in flight are spread over the
-/// time of a commit.
-const GATHERING_MAX: Duration = Duration::from_millis(10);
 /// Commands in one log entry. Commands inside of bundles count too.
 const ENTRY_COMMANDS_MAX: usize = 1024;
 
 /// Makes entries of the proposals in the queue.
 pub async fn run(node: Arc<Node>, queue: mpsc::Receiver<Ticket>) {
-    let in_flight = Arc::new(Semaphore::new(ENTRIES_IN_FLIGHT));
+    let window = SendWindow::for_entries();
     let mut batches = Batches::new(
         queue,
         Limits {
@@ -37,34 +28,11 @@ pub async fn run(node: Arc<Node>, queue: mpsc::Receiver<Ticket>) {
             bytes: BATCH_BYTES,
         },
     );
-    let landed = Arc::new(Notify::new());
-    loop {
-        let Ok(permit) = Arc::clone(&in_flight).acquire_owned().await else {
-            return;
-        };
-        let alone = || in_flight.available_permits() + 1 == ENTRIES_IN_FLIGHT;
-        let on_its_way = async {
-            while !alone() {
-                landed.notified().await;
-            }
-        };
-        let spacing = node.latency().for_commit() / ENTRIES_IN_FLIGHT as u32;
-        tokio::select! {
-            biased;
-            () = on_its_way => {}
-            () = batches.gather(GATHERED) => {}
-            // An entry that is stuck does not delay the others.
-            () = tokio::time::sleep(GATHERING_MAX.max(spacing)) => {}
-        }
-        let Some(tickets) = batches.next().await else {
-            return;
-        };
+    while let Some((place, tickets)) = window.next(&mut batches, node.latency()).await {
         let writer = Arc::clone(&node);
-        let landed = Arc::clone(&landed);
         node.spawn(async move {
             write(&writer, tickets).await;
-            drop(permit);
-            landed.notify_one();
+            place.land();
         });
     }
 }

@@ -5,27 +5,26 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use muster_storage::{Feature, Outcome, State, Timestamp, schema};
-use tokio::sync::{Semaphore, mpsc};
+use tokio::sync::mpsc;
 use tonic::{Code, Response, Status};
 
 use super::batch::{BATCH_BYTES, Batches, Limits};
 use super::ticket::{
     PROPOSAL_BYTES_MAX, Ticket, Why, are_leases, encode, give_up_late, octets, settle,
 };
+use super::window::SendWindow;
 use super::{DEADLINE, Proposals};
 use crate::node::Node;
 use crate::wire::proto;
 
 /// Proposals in one message to the leader.
 const FORWARD_MAX: usize = 1024;
-/// Messages to the leader on their way. Few, so that a busy node gathers more into each.
-const FORWARDS_IN_FLIGHT: usize = 2;
 
 /// Sends what this node's services propose on its way: to the queue for the log if this node leads, or
 /// else to the leader.
 pub async fn dispatch(proposals: Arc<Proposals>, queue: mpsc::Receiver<Ticket>) {
     let node = &proposals.node;
-    let in_flight = Arc::new(Semaphore::new(FORWARDS_IN_FLIGHT));
+    let window = SendWindow::for_forwarding();
     let mut batches = Batches::new(
         queue,
         Limits {
@@ -34,17 +33,11 @@ pub async fn dispatch(proposals: Arc<Proposals>, queue: mpsc::Receiver<Ticket>) 
             bytes: BATCH_BYTES,
         },
     );
-    loop {
-        let Ok(permit) = Arc::clone(&in_flight).acquire_owned().await else {
-            return;
-        };
-        let Some(mut tickets) = batches.next().await else {
-            return;
-        };
+    while let Some((place, mut tickets)) = window.next(&mut batches, node.latency()).await {
         give_up_late(&mut tickets);
         let (leading, leader) = node.leadership();
         if leading {
-            drop(permit);
+            place.land();
             for ticket in tickets {
                 if let Err(error) = proposals.log_queue.send(ticket).await {
                     error.0.give_back(Why::NotLeader);
@@ -57,7 +50,7 @@ pub async fn dispatch(proposals: Arc<Proposals>, queue: mpsc::Receiver<Ticket>) 
                 let forwarder = Arc::clone(&proposals);
                 node.spawn(async move {
                     forward(&forwarder, leader, tickets).await;
-                    drop(permit);
+                    place.land();
                 });
             }
             _ => {

@@ -11,6 +11,7 @@ mod forward;
 mod open_calls;
 mod propose;
 mod ticket;
+mod window;
 
 pub use author::Author;
 #[cfg(feature = "test-support")]

@@ -16,7 +16,7 @@ static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 /// The benchmarks of `headline`.
 const HEADLINE: [&str; 3] = [
-    "dhcp --parts sites --sites muster,kea-ha --counts",
+    "dhcp --parts sites --sites muster,slow-disks,kea-ha --counts",
     "cluster --only grpc,rest --clients 1",
     "dns",
 ];

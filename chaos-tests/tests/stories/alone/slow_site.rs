@@ -8,11 +8,10 @@ use anyhow::{Result, ensure};
 use muster_chaos::clients::dhcp::{Client, Port};
 use muster_chaos::clients::tftp::{self, Settings};
 use muster_chaos::faults::network;
-use muster_chaos::faults::slow_disk::SlowDisk;
+use muster_chaos::faults::slow_disk;
 use muster_chaos::faults::slow_link::{SlowLink, limit_rate};
 use muster_chaos::lab::cluster::Cluster;
 use muster_chaos::lab::daemon::Daemon;
-use muster_chaos::lab::node::binary;
 use muster_chaos::lab::{Lab, content, service_address, wait_until};
 use nix::sys::signal::Signal;
 
@@ -110,26 +109,8 @@ fn survives_its_leaders(
 #[test]
 #[ignore = "needs the lab"]
 fn a_leader_is_replaced_although_syncs_take_500_ms() -> Result<()> {
-    let mut cluster = Cluster::empty(Lab::new()?);
-    let mut disks = Vec::new();
-    for number in 0..3 {
-        let index = if number == 0 {
-            cluster.prepare_founder()?
-        } else {
-            cluster.prepare_joiner()?
-        };
-        let node = cluster.node_mut(index);
-        let disk = SlowDisk::of(node.host())?;
-        node.set_program(&binary()?, &disk.environment(Vec::new()));
-        node.start()?;
-        node.wait_serving(TIMEOUT)?;
-        disks.push(disk);
-    }
+    let cluster = slow_disk::found_cluster(Lab::new()?, Duration::from_millis(500))?;
     with_logs(&cluster, || {
-        cluster.wait_settled(TIMEOUT)?;
-        for disk in &disks {
-            disk.set(Duration::from_millis(500))?;
-        }
         survives_its_leaders(
             &cluster,
             "a disk sync on node `n2` takes",

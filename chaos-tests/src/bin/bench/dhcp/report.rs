@@ -15,7 +15,7 @@ pub fn header(flags: &Flags, sites: &[Site]) -> Result<String> {
          that sends to all servers of a site, each of them in a namespace of its own; a pool of two \
          million addresses, leases of {LEASE_SECS} s; {} rounds, {} s a figure; a message without an \
          answer for {DROP_AFTER:?} is a drop; up to {RENEWING} clients renew. Medians; ratios are of \
-         rates, Muster's by the other's, round by round.\n",
+         rates, Muster's by the other's, round by round. With slow syncs the other is Kea HA.\n",
         names.join(", "),
         flags.rounds,
         flags.seconds
@@ -57,10 +57,11 @@ pub fn section(title: &str, work: Work, flags: &Flags, cells: &[Cell]) -> String
             median(of(kind).map(|cell| cell.summary.latency.p50_ms)),
             median(of(kind).map(|cell| cell.summary.latency.p99_ms)),
             median(of(kind).map(|cell| cell.busy)),
-            ratios(
-                rates(Kind::Muster),
-                rates(kind).filter(|_| kind != Kind::Muster)
-            ),
+            match kind {
+                Kind::Muster => ratios([], []),
+                Kind::SlowDisks => ratios(rates(kind), rates(Kind::KeaHa)),
+                _ => ratios(rates(Kind::Muster), rates(kind)),
+            },
         )
     };
     let rows = flags

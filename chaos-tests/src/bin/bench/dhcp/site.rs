@@ -8,6 +8,7 @@ use anyhow::{Context, Result, ensure};
 use clap::ValueEnum;
 use muster_chaos::clients::dhcp::load::{self, Arrivals, Binding, Task, Timeouts};
 use muster_chaos::clients::dhcp::{Client, Port};
+use muster_chaos::faults::slow_disk;
 use muster_chaos::lab::cluster::Cluster;
 use muster_chaos::lab::{Lab, node};
 
@@ -23,11 +24,16 @@ pub const POOL: &str = "10.80.0.0-10.111.255.255";
 /// The same for all.
 pub const LEASE_SECS: u32 = 3600;
 
+/// As on a SATA SSD without protection against power loss.
+const SLOW_SYNC: Duration = Duration::from_millis(5);
+
 /// Which server.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum Kind {
     /// Three nodes of Muster
     Muster,
+    /// The same on disks whose syncs take 5 ms longer
+    SlowDisks,
     /// Two servers of Kea, hot-standby, multi-threaded
     KeaHa,
     /// One server of Kea, multi-threaded
@@ -39,12 +45,13 @@ pub enum Kind {
 
 impl Kind {
     /// All that are measured unless flags say otherwise.
-    pub const ALL: [Self; 3] = [Self::Muster, Self::KeaHa, Self::Kea];
+    pub const ALL: [Self; 4] = [Self::Muster, Self::SlowDisks, Self::KeaHa, Self::Kea];
 
     /// In tables.
     pub fn name(self) -> &'static str {
         match self {
             Self::Muster => "Muster",
+            Self::SlowDisks => "Muster, 5 ms syncs",
             Self::KeaHa => "Kea HA",
             Self::Kea => "Kea alone",
             Self::Before => "Muster before",
@@ -74,8 +81,11 @@ impl Site {
         let lab = Lab::new()?;
         let relay = lab.host("relay", Some(RELAY))?;
         let (servers, addresses) = match kind {
-            Kind::Muster | Kind::Before => {
-                let cluster = Cluster::found_by(lab, 3, binary)?;
+            Kind::Muster | Kind::SlowDisks | Kind::Before => {
+                let cluster = match kind {
+                    Kind::SlowDisks => slow_disk::found_cluster(lab, SLOW_SYNC)?,
+                    _ => Cluster::found_by(lab, 3, binary)?,
+                };
                 cluster.apply(&subnet())?;
                 let nodes = cluster.nodes().iter();
                 let addresses = nodes.map(|node| node.address()).collect::<Vec<_>>();
