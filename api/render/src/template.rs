@@ -161,7 +161,7 @@ impl Seen {
     }
 }
 
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, Hash, Serialize, Deserialize)]
 enum What {
     Named(String),
     /// No text, but the reason if this template does not render.

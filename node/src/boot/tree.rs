@@ -19,6 +19,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use muster_raft::Cluster;
+use muster_render::template::trial::PassedTrials;
 use muster_render::{addressee, template};
 use muster_storage::State;
 use muster_storage::model::{LeaseState, Mac, Sha256, SubnetMode};
@@ -171,6 +172,7 @@ pub struct Tree {
     isos: Isos,
     tags: file_tags::FileTags,
     iso_template: virtual_media::TemplateCache,
+    trials: PassedTrials,
 }
 
 impl Tree {
@@ -183,6 +185,7 @@ impl Tree {
             isos: Isos::default(),
             tags: file_tags::FileTags::default(),
             iso_template: Arc::default(),
+            trials: PassedTrials::default(),
         }
     }
 

@@ -5,7 +5,8 @@ mod named_initrds;
 
 use crate::support::{MAC, Site, UUID, propose_as, until};
 use muster_storage::Command;
-use muster_storage::model::{Install, InstallPhase, Step};
+use muster_storage::model::{Install, InstallPhase, ObjectKind, Step};
+use serde_json::{Value, json};
 use uuid::Uuid;
 
 fn machine() -> Uuid {
@@ -84,6 +85,43 @@ async fn script_is_served_when_its_attempt_is_committed() {
     assert!(script.contains(rule), "{script}");
     // Read again in the same boot.
     assert_eq!(token(&script), token(&self::script(&site).await));
+}
+
+#[tokio::test]
+async fn files_that_have_rendered_are_tried_again_when_their_input_changes() {
+    let site = site().await;
+    let template = |contents: &str| json!({"template": {"name": "seed", "contents": contents}});
+    let global = |params: Value| json!({"profile": {"name": "global", "params": params}});
+    let sound = template("{{ params.color }} {% set extra = artifact(path='deb/extra') %}");
+    let blue = global(json!({"color": "blue"}));
+    site.artifact("deb/extra", b"extra").await;
+    order(&site, 3).await;
+    let installs_again = async || {
+        site.apply(&sound.to_string()).await;
+        site.apply(&blue.to_string()).await;
+        for _ in 0..2 {
+            let script = script(&site).await;
+            assert!(script.contains("vmlinuz"), "{script}");
+        }
+    };
+    let waits_for = async |reason: &str| {
+        let held = script(&site).await;
+        assert!(held.contains(reason) && !held.contains("vmlinuz"), "{held}");
+    };
+
+    installs_again().await;
+    site.apply(&global(json!({})).to_string()).await;
+    waits_for("params.color").await;
+    waits_for("params.color").await;
+
+    installs_again().await;
+    site.apply(&template("{{ no.such }}").to_string()).await;
+    waits_for("files.seed").await;
+
+    installs_again().await;
+    let (kind, key) = (ObjectKind::Artifact, "deb/extra".to_owned());
+    site.propose(Command::Delete { kind, key }).await;
+    waits_for("deb/extra").await;
 }
 
 #[tokio::test]

@@ -3,8 +3,8 @@
 
 use std::sync::Arc;
 
-use muster_storage::State;
 use muster_storage::model::{Artifact, Listed as _, Object, ObjectKind, Record};
+use muster_storage::{Revision, State};
 use serde_json::{Value, json};
 
 use super::Problem;
@@ -27,6 +27,11 @@ impl Artifacts {
 
     pub fn retain(&mut self, keeps: impl Fn(&Object) -> bool) {
         Arc::make_mut(&mut self.0).retain(|record| keeps(&record.object));
+    }
+
+    /// The revision of each artifact.
+    pub fn revisions(&self) -> impl Iterator<Item = Revision> {
+        self.0.iter().map(|record| record.revision)
     }
 
     /// Adds the list to the variables of a rendering.

@@ -361,6 +361,11 @@ impl Sources {
             || self.0.len() == other.0.len() && self.0.iter().zip(&*other.0).all(equal)
     }
 
+    /// The revision of each template.
+    pub(super) fn revisions(&self) -> impl Iterator<Item = Revision> {
+        self.0.iter().map(|record| record.revision)
+    }
+
     /// A template's text by name.
     pub(super) fn text(&self, name: &str) -> Option<&str> {
         self.texts()

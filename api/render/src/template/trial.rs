@@ -2,8 +2,10 @@
 //! read or boots.
 
 mod concerned;
+mod passed;
 
 pub use concerned::varied;
+pub use passed::PassedTrials;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
@@ -468,7 +470,7 @@ pub fn run(cases: Vec<Case>) -> Tried {
 }
 
 /// As [`run`], with some other texts, which are rendered together with those of the first machine.
-pub fn run_with(cases: Vec<Case>, mut others: Vec<Job>) -> (Tried, Vec<Result<String, Problem>>) {
+fn run_with(cases: Vec<Case>, mut others: Vec<Job>) -> (Tried, Vec<Result<String, Problem>>) {
     let began = Instant::now();
     let mut tried = Tried::done();
     let mut rendered = Vec::new();

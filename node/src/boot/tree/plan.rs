@@ -5,7 +5,7 @@ use std::net::IpAddr;
 use muster_raft::{Keyring, Placement};
 use muster_render::kernel::{Line, loaded};
 use muster_render::machine_token;
-use muster_render::template::trial::{self, Case, Overlay};
+use muster_render::template::trial::{Case, Overlay};
 use muster_render::template::{self, Job, NodeView, RenderContext};
 use muster_site::unknown_machines::{BootRequest, BootStage};
 use muster_storage::model::{Attempt, Install, LOCAL, Mac, Machine, Settings, Step};
@@ -212,14 +212,12 @@ impl Tree {
             lines: vec![line],
             wait_secs: script::HOLD_SECS,
         };
-        let tried = template::on_pool(|| trial::run_with(case.into_iter().collect(), jobs)).await;
-        let (tried, args) = match tried {
-            Ok(tried) => tried,
+        let trials = self.trials.clone();
+        let args = match template::on_pool(move || trials.run_with(case, jobs)).await {
+            Ok(Ok(args)) => args,
+            Ok(Err(failure)) => return hold(failure.for_machine()),
             Err(_) => return hold(format!("kernel arguments: {}", Problem::Interrupted)),
         };
-        if let Some(failure) = tried.failures.first() {
-            return hold(failure.for_machine());
-        }
         let args: Result<Vec<String>, _> = args.into_iter().collect();
         let args = match args {
             Ok(args) => args,

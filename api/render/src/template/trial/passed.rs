@@ -1,0 +1,83 @@
+//! Remembers the trials that have passed. A machine asks for its script again and again: from each loader of a chain,
+//! after a failed download, and while it boots in a loop. Templates see no clock and no random numbers, so the same
+//! input passes again.
+
+use std::collections::HashSet;
+use std::hash::{BuildHasher, Hash, Hasher, RandomState};
+use std::sync::Arc;
+
+use parking_lot::Mutex;
+
+use super::{Case, Failure, run_with};
+use crate::template::context::Seen;
+use crate::template::{Job, Problem, run_all};
+
+/// The most trials that are remembered. Then all are forgotten.
+const REMEMBERED_MAX: usize = 32_768;
+
+/// The trials of one cluster that have passed, by the hash of their input. Clones share them.
+#[derive(Clone, Default)]
+pub struct PassedTrials {
+    keys: RandomState,
+    hashes: Arc<Mutex<HashSet<u64>>>,
+}
+
+impl PassedTrials {
+    /// Tries a case of the stored state, unless it has passed before, and renders some other texts with it. Returns
+    /// those. Blocks, so do not call it from an async task.
+    ///
+    /// # Errors
+    /// The first failure of the trial.
+    pub fn run_with(
+        &self,
+        case: Option<Case>,
+        others: Vec<Job>,
+    ) -> Result<Vec<Result<String, Problem>>, Box<Failure>> {
+        let untried = case
+            .map(|case| (self.hash_of(&case), case))
+            .filter(|(hash, _)| !self.hashes.lock().contains(hash));
+        let Some((hash, case)) = untried else {
+            return Ok(run_all(others));
+        };
+        let (tried, texts) = run_with(vec![case], others);
+        if let Some(failure) = tried.failures.into_iter().next() {
+            return Err(Box::new(failure));
+        }
+        if tried.complete {
+            let mut hashes = self.hashes.lock();
+            if hashes.len() >= REMEMBERED_MAX {
+                hashes.clear();
+            }
+            hashes.insert(hash);
+        }
+        Ok(texts)
+    }
+
+    fn hash_of(&self, case: &Case) -> u64 {
+        let mut hasher = self.keys.build_hasher();
+        (case.inspects, case.needs_report).hash(&mut hasher);
+        for text in &case.texts {
+            let job = &text.job;
+            (&text.place, &job.what, job.masks, job.keyring.is_some()).hash(&mut hasher);
+        }
+        // All texts of a case have the same templates, and see the same.
+        if let Some(text) = case.texts.first() {
+            Vec::from_iter(text.job.sources.revisions()).hash(&mut hasher);
+            hash_seen(&text.job.seen, &mut hasher);
+        }
+        hasher.finish()
+    }
+}
+
+fn hash_seen(seen: &Seen, hasher: &mut impl Hasher) {
+    let Seen {
+        variables,
+        secrets,
+        artifacts,
+    } = seen;
+    variables.hash(hasher);
+    Vec::from_iter(artifacts.revisions()).hash(hasher);
+    for secret in secrets {
+        (&secret.place, secret.sealed.key, &secret.sealed.octets).hash(hasher);
+    }
+}
