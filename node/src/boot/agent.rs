@@ -122,8 +122,11 @@ fn decide(
         None if subnet.is_some_and(|it| it.discovery) => of_unknown(state, sighting, now),
         None => (restart("discovery is off on this subnet"), None),
     };
-    let pause = muster_types::agent::report_pause_secs(state.agents());
-    reply.again_secs = if write.is_some() { 1 } else { pause };
+    if write.is_some() {
+        reply.again_secs = 1;
+    } else if reply.again_secs == 0 {
+        reply.again_secs = muster_types::agent::report_pause_secs(state.agents());
+    }
     Ok((reply, write))
 }
 
@@ -207,7 +210,12 @@ fn of_unknown(state: &State, sighting: DiscoveryReport, now: Timestamp) -> Decis
             found
         }
         Some(found) if now < found.seen_at.plus_secs(WRITE_SECS.0) => {
-            return (wait("reporting"), None);
+            // The pause of a large site would keep its news from the rules for minutes.
+            let soon = Reply {
+                again_secs: WRITE_SECS.0,
+                ..wait("reporting")
+            };
+            return (soon, None);
         }
         None if state.check_room_to_discover(now).is_err() => {
             return (

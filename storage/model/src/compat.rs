@@ -141,6 +141,8 @@ features! {
     Rooms = 8,
     /// The members' key and the CA can be replaced.
     KeyRotation = 8,
+    /// A machine that was accepted by a rule, or was expected, does not count against the limit of discoveries a minute.
+    UncountedAcceptances = 8,
 }
 
 impl State {

@@ -136,13 +136,25 @@ impl Tally {
         recent.fold(0, |sum, (_, count)| sum.saturating_add(*count))
     }
 
+    /// Takes back an event of this time, if it still counts.
+    pub(crate) fn remove(&mut self, secs: u64, at: Timestamp) {
+        let mut counts = self.counts.iter_mut();
+        if let Some((_, count)) = counts.find(|(last, _)| Self::share_slot(secs, *last, at)) {
+            *count = count.saturating_sub(1);
+        }
+    }
+
+    fn share_slot(secs: u64, first: Timestamp, second: Timestamp) -> bool {
+        let millis = secs * 1000 / Self::COUNTS;
+        first.0 / millis == second.0 / millis
+    }
+
     pub(crate) fn add(&mut self, secs: u64, now: Timestamp) {
         self.counts.retain(|(at, _)| at.plus_secs(secs) > now);
-        let slot = |at: Timestamp| at.0 / (secs * 1000 / Self::COUNTS);
         match self
             .counts
             .last_mut()
-            .filter(|(at, _)| slot(*at) == slot(now))
+            .filter(|(at, _)| Self::share_slot(secs, *at, now))
         {
             Some(last) => *last = (now, last.1.saturating_add(1)),
             None => self.counts.push((now, 1)),

@@ -31,7 +31,7 @@ pub const DISCOVERY: &str = "discovery";
 /// The most machines on the list. Anybody on a subnet can add to it.
 pub const DISCOVERED_MAX: usize = 5000;
 
-/// The most machines that come onto the list in a minute. A site of 10,000 then needs 17 minutes.
+/// The most machines that come onto the list in a minute, and have to wait there.
 pub const DISCOVERED_PER_MINUTE: u32 = 600;
 
 /// The same limit until the upgrade to schema 6 is finalized.
@@ -233,6 +233,16 @@ impl State {
             self.drop_old_tallies(now);
         }
         self.put(RowKey::Tally(rule.to_owned()), Some(Row::Tally(tally)));
+    }
+
+    /// Gives back what a machine has taken of the limit a minute. That limit is for strangers: a rule has its own, and
+    /// each expected machine is accepted once.
+    fn uncount(&mut self, accepted: &Discovered) {
+        let tally = self.discovery.tallies.get(NEW).cloned();
+        if let Some(mut tally) = tally.filter(|_| self.supports(Feature::UncountedAcceptances)) {
+            tally.remove(60, accepted.found_at);
+            self.put(RowKey::Tally(NEW.to_owned()), Some(Row::Tally(tally)));
+        }
     }
 
     /// Deletes the tallies that count nothing any more. Their rules may be gone.

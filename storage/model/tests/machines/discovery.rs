@@ -145,6 +145,24 @@ fn the_list_has_a_limit_a_minute_and_in_all() {
 }
 
 #[test]
+fn only_machines_that_have_to_wait_count_against_the_limit_a_minute() {
+    let mut world = World::new();
+    let each = u16::try_from(DISCOVERED_PER_MINUTE).unwrap();
+    for number in 1..each {
+        world.run(found(number));
+    }
+    world.put("expected", json!({"name": "known", "serial": "TAG1000"}));
+    assert_eq!(world.boot(&server(1000)).unwrap(), "known");
+    world.put("rule", json!({"name": "all"}));
+    for number in 1001..1005 {
+        world.pass(1);
+        world.boot(&server(number)).unwrap();
+    }
+    world.run(found(each));
+    world.refuses(found(each + 1), "in the last minute");
+}
+
+#[test]
 fn a_machine_leaves_the_list_after_30_days_unseen_unless_it_is_ignored() {
     let mut world = World::new();
     let listed_after = |world: &mut World, secs| {

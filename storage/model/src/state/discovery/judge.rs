@@ -339,6 +339,7 @@ impl State {
         for command in self.acceptance(&found.sighting, machine) {
             self.execute(context, &command)?;
         }
+        self.uncount(&found);
         let Some(rule) = rule else { return Ok(()) };
         self.count(&rule.name, HOUR_SECS, context.at);
         if let Some(pool) = &rule.pool {
