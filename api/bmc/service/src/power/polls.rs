@@ -1,7 +1,9 @@
 //! Asks each BMC for its state and its health every two minutes. Only changes are written.
 
 mod firmware;
+mod pace;
 
+use std::cmp::Reverse;
 use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
@@ -19,6 +21,7 @@ use super::worker_limit::WorkerLimit;
 use crate::readings::hardware::store_health;
 use crate::readings::{self, BmcReader};
 use firmware::FirmwarePolls;
+use pace::PollPace;
 
 const TICK: Duration = Duration::from_secs(1);
 
@@ -28,8 +31,8 @@ const EVERY: Duration = Duration::from_secs(120);
 /// The first and the longest pause for one that does not. It doubles each time.
 const AFTER_FAILURE: (Duration, Duration) = (Duration::from_secs(30), Duration::from_secs(1800));
 
-/// The most polls at a time, and the most that begin in one tick.
-const POLLS_MAX: (usize, usize) = (1024, 200);
+/// The most polls at a time.
+const POLLS_MAX: usize = 1024;
 
 /// What the leader remembers of one BMC.
 struct Polled {
@@ -44,6 +47,7 @@ struct Polled {
 pub async fn run(cluster: &Cluster, reader: &Arc<BmcReader>, limit: &WorkerLimit) {
     let (mut polls, mut all) = (JoinSet::new(), HashMap::<Uuid, Polled>::new());
     let mut firmware = FirmwarePolls::default();
+    let mut pace = PollPace::default();
     loop {
         sleep(TICK).await;
         if !super::is_in_charge(cluster) || cluster.read(|state| state.settings().no_bmc_polling) {
@@ -74,7 +78,7 @@ pub async fn run(cluster: &Cluster, reader: &Arc<BmcReader>, limit: &WorkerLimit
         readings::store(cluster, readings).await;
         store_health(cluster, health_readings).await;
         firmware.store(cluster).await;
-        let room = POLLS_MAX.0.saturating_sub(polls.len()).min(POLLS_MAX.1);
+        let room = POLLS_MAX.saturating_sub(polls.len()).min(pace.allowance());
         for (machine, mut shortcuts) in cluster.read(|state| due(state, &mut all, room)) {
             let (cluster, reader) = (cluster.clone(), Arc::clone(reader));
             polls.spawn(limit.clone().run(async move {
@@ -89,55 +93,63 @@ pub async fn run(cluster: &Cluster, reader: &Arc<BmcReader>, limit: &WorkerLimit
     }
 }
 
-/// The machines to poll now, each with what its last poll has found out.
+/// The machines to poll now, each with what its last poll has found out. If there is no room for all, new BMCs come first,
+/// and then those that have waited longest.
 fn due(
     state: &State,
     all: &mut HashMap<Uuid, Polled>,
     room: usize,
 ) -> Vec<(Machine, Option<Shortcuts>)> {
-    let (now, mut due) = (Instant::now(), Vec::new());
+    let now = Instant::now();
     if all.len() > 2 * state.powers().count() {
         all.retain(|machine, _| state.power(*machine).is_some());
     }
+    let mut waiting = Vec::new();
     for power in state.powers() {
-        // Machines are spread over the time by their UUIDs, so that a new leader does not ask all at once.
-        let first =
-            || EVERY.mul_f64(f64::from(power.machine.as_u128() as u16) / f64::from(u16::MAX));
-        let polled = all.entry(power.machine).or_insert_with(|| Polled {
-            due: Some(now + first()),
-            failures: 0,
-            shortcuts: None,
-            answered: None,
-        });
+        let polled = all
+            .entry(power.machine)
+            .or_insert_with(|| Polled::first(power.machine, now));
         let is_new = power.state.is_none() && power.problem.is_none();
         // More wrong passwords would lock the user out.
         let is_refused = power
             .problem
             .as_ref()
             .is_some_and(|it| it.cause == BmcCause::Login);
-        if due.len() >= room
-            || is_refused
-            || power.open_order().is_some()
-            || polled.due.is_none_or(|at| at > now && !is_new)
+        if let Some(due_at) = polled.due.filter(|at| *at <= now || is_new)
+            && !is_refused
+            && power.open_order().is_none()
         {
-            continue;
+            waiting.push((Reverse(is_new), due_at, power.machine));
         }
+    }
+    waiting.sort_unstable();
+    let begin = |(Reverse(is_new), _, uuid): (Reverse<bool>, Instant, Uuid)| {
+        let machine = state
+            .machine_with_uuid(uuid)
+            .filter(|machine| machine.bmc.as_ref().is_some_and(|bmc| !bmc.no_polling))
+            .filter(|machine| !state.can_only_wake(machine))?;
+        let polled = all.get_mut(&uuid)?;
         if is_new {
             (polled.failures, polled.shortcuts, polled.answered) = (0, None, None);
         }
-        if let Some(machine) = state
-            .machine_with_uuid(power.machine)
-            .filter(|machine| machine.bmc.as_ref().is_some_and(|bmc| !bmc.no_polling))
-            .filter(|machine| !state.can_only_wake(machine))
-        {
-            polled.due = None;
-            due.push((machine.clone(), polled.shortcuts.take()));
-        }
-    }
-    due
+        polled.due = None;
+        Some((machine.clone(), polled.shortcuts.take()))
+    };
+    waiting.into_iter().filter_map(begin).take(room).collect()
 }
 
 impl Polled {
+    /// Machines are spread over the time by their UUIDs, so that a new leader does not ask all at once.
+    fn first(machine: Uuid, now: Instant) -> Self {
+        let share = f64::from(machine.as_u128() as u16) / f64::from(u16::MAX);
+        Self {
+            due: Some(now + EVERY.mul_f64(share)),
+            failures: 0,
+            shortcuts: None,
+            answered: None,
+        }
+    }
+
     /// Returns what to store. One lost or spoilt poll of a BMC that answered before is no news.
     fn took(&mut self, reading: Reading, shortcuts: Option<Shortcuts>) -> Option<Reading> {
         let outcome = if reading.problem.is_none() {
