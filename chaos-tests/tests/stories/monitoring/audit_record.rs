@@ -273,23 +273,45 @@ fn a_record_of_thousands_of_entries_is_sealed_and_verified() -> Result<()> {
     memory_growth(1, 12).map(drop)
 }
 
-/// Memory rises and falls by 60 MB within about 1,500 rounds, as the store fills and flushes its buffers. So its size is
-/// the median of twice as many rounds.
-const ROUNDS_MEASURED: u32 = 3000;
+/// The heap rises and falls by a few megabytes, so its size is the median of so many rounds.
+const ROUNDS_MEASURED: u32 = 1000;
 
-/// Writes 200 entries in each round. Returns the megabytes by which memory grew after the warm-up.
+/// The allocator reserves its heap in mappings of a gibibyte. No other mapping of a node is half as large.
+const HEAP_MAPPING_KIB: u32 = 512 << 10;
+
+/// The resident megabytes of the heap of a node's own code. Its whole resident size says too little: the buffers of RocksDB
+/// rise and fall by 50 MB, and the kernel drops and reloads as much of the program.
+fn heap_megabytes(node: &Node) -> Result<f64> {
+    let pid = node.pid().context("the node has ended")?;
+    let mappings = fs::read_to_string(format!("/proc/{pid}/smaps"))?;
+    let kib_of = |field: &'static str| {
+        let values = mappings
+            .lines()
+            .filter_map(move |line| line.strip_prefix(field));
+        values.map(|value| value.trim_end_matches("kB").trim().parse::<u32>())
+    };
+    let mut heap_kib = 0;
+    for (size, resident) in kib_of("Size:").zip(kib_of("Anonymous:")) {
+        if size? >= HEAP_MAPPING_KIB {
+            heap_kib += resident?;
+        }
+    }
+    ensure!(heap_kib > 0, "no mapping is the heap:\n{mappings}");
+    Ok(f64::from(heap_kib) * 1024.0 / 1e6)
+}
+
+/// Writes 200 entries in each round. Returns the megabytes by which the heap grew after the warm-up.
 fn memory_growth(warm_up: u32, rounds: u32) -> Result<f64> {
     let cluster = Cluster::found(1)?;
     with_logs(&cluster, || {
         let node = cluster.node(0);
-        let megabytes = || anyhow::Ok(node.metric("process_resident_memory_bytes")? / 1e6);
         let megabytes_after = |versions: std::ops::Range<u32>| {
             let mut samples = Vec::new();
             for version in versions.clone() {
                 write_profiles(node, 200, version)?;
                 let left = versions.end - version;
                 if left < ROUNDS_MEASURED && left % 25 == 1 {
-                    samples.push(megabytes()?);
+                    samples.push(heap_megabytes(node)?);
                 }
             }
             wait_until("the tail to be sealed", TIMEOUT, || {
@@ -298,15 +320,15 @@ fn memory_growth(warm_up: u32, rounds: u32) -> Result<f64> {
             samples.sort_by(f64::total_cmp);
             anyhow::Ok(samples[samples.len() / 2])
         };
-        let empty = megabytes()?;
-        // The events and the buffers of the store fill up first, as they do without a record.
+        let empty = heap_megabytes(node)?;
+        // The events fill up first, as they do without an audit log.
         let before = megabytes_after(0..warm_up)?;
         let after = megabytes_after(warm_up..warm_up + rounds)?;
         let report: Value = node.cli(&["audit", "verify"])?.json()?;
         let entries = &report["streams"][0]["entries"];
         let disk = node.metric("muster_journal_bytes")? / 1e6;
         println!(
-            "{entries} entries take {disk:.1} MB on disk; memory: {empty:.1} MB empty, {before:.1} MB warm, {after:.1} MB now"
+            "{entries} entries take {disk:.1} MB on disk; heap: {empty:.1} MB empty, {before:.1} MB warm, {after:.1} MB now"
         );
         ensure!(
             entries.as_u64() >= Some(u64::from(rounds) * 200),
@@ -329,9 +351,9 @@ mod long {
     #[test]
     #[ignore = "needs the lab"]
     fn a_long_record_takes_little_memory() -> Result<()> {
-        let grown = memory_growth(5000, 5000)?;
+        let grown = memory_growth(3000, 5000)?;
         // The index of keys has two numbers of four bytes for each entry.
-        ensure!(grown < 20.0 + 8.0, "memory grew by {grown:.1} MB");
+        ensure!(grown < 20.0 + 8.0, "the heap grew by {grown:.1} MB");
         Ok(())
     }
 }
