@@ -7,6 +7,8 @@ import { command, count, groupBy, some } from '../site/words';
 import { UNSAVED, whom } from './machines';
 import { as, nothing, type Plan, type Run } from './plan.svelte';
 
+const ERASES = 'It erases the OS disk, and the disks of a storage layout that are not kept.';
+
 const post = <T>(path: string, body: object, how: Run) => call<T>(as({ method: 'POST', path, body }, how));
 const namesOf = (items: Pooled[]) => items.map((it) => it.machine);
 
@@ -117,8 +119,8 @@ export function rebuild(body: Schema['Rebuild'] & { pool: string; machines: stri
       return { ...nothing(), done: body.machines, effects: plan, warnings };
     },
     danger: body.power
-      ? `The install begins now, and erases the OS disk. ${UNSAVED}`
-      : 'The install begins at the next network boot, and erases the OS disk.',
+      ? `The install begins now. ${ERASES} ${UNSAVED}`
+      : `The install begins at the next network boot. ${ERASES}`,
     isOrder: true,
   };
 }

@@ -107,7 +107,9 @@ pub async fn run(
             };
             let node = node.or_else(|| follower().cloned());
             let node = node.ok_or_else(|| {
-                Error::Failed("the cluster has no node except the leader".to_owned())
+                Error::Failed(
+                    "only the leader serves machines; this drill needs a second node".to_owned(),
+                )
             })?;
             let drill = Drill {
                 kind: "node-loss",

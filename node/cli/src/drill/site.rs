@@ -19,7 +19,7 @@ const SUBNETS_MAX: usize = 1000;
 
 /// The nodes of the cluster, and the link of the synthetic client.
 pub struct Site {
-    /// Names of the nodes.
+    /// The names of the nodes that serve machines. The loss of a witness would show nothing.
     pub names: Vec<String>,
     /// Names by id: people may give either.
     numbers: BTreeMap<String, String>,
@@ -44,7 +44,10 @@ impl Site {
         let subnets = Call::to(&LIST_OBJECTS, &["subnets"]);
         let subnets = pages_up_to(context, subnets, None, SUBNETS_MAX).await?;
         Ok(Self {
-            names: identities().map(|it| it.name.clone()).collect(),
+            names: identities()
+                .filter(|node| node.witness != Some(true))
+                .map(|node| node.name.clone())
+                .collect(),
             leader: leader.and_then(|leader| numbers.get(&leader.to_string()).cloned()),
             numbers,
             servers: nodes

@@ -70,7 +70,10 @@ pub async fn run(context: &Context, options: RebuildOptions) -> Result<(), Error
     let review = |claim: &Claim| Review {
         plan: claim.plan.clone(),
         warnings: claim.warnings.clone(),
-        ..Review::of("this erases the OS disks".to_owned())
+        ..Review::of(
+            "this erases the OS disks, and the disks of a storage layout that are not kept"
+                .to_owned(),
+        )
     };
     if let Some(foreseen) = options
         .consent
