@@ -1,7 +1,8 @@
 //! A full site: its machines are discovered, switched on, installed and given a task. In each of the three phases, one
 //! more node is drained and restarted. The story prints its times.
 //!
-//! The operator has a list of serials and controllers, and no MACs. `MUSTER_SITE_MACHINES` sets the size of the long test.
+//! The operator has a list of serials and controllers, and no MACs. The BMCs insist on P-384, the slowest key exchange.
+//! `MUSTER_SITE_MACHINES` sets the size of the long test.
 
 mod checks;
 mod floor;
@@ -10,11 +11,10 @@ mod server;
 use std::fs;
 use std::time::{Duration, Instant};
 
-use anyhow::{Context, Result, anyhow, ensure};
+use anyhow::{Context, Result, ensure};
 use muster_chaos::lab::cluster::Cluster;
 use muster_chaos::lab::controllers::{PASSWORD, USER};
 use muster_chaos::lab::{content, wait_until};
-use rustls::crypto::ring;
 use serde_json::Value;
 
 use self::floor::{Floor, SUBNET, Stage};
@@ -41,23 +41,11 @@ mod long {
     #[test]
     #[ignore = "needs the lab"]
     fn ten_thousand_machines_come_into_service_while_nodes_restart() -> anyhow::Result<()> {
-        super::use_fast_key_exchange()?;
         match std::env::var("MUSTER_SITE_MACHINES") {
             Ok(count) => super::site(count.parse()?),
             Err(_) => super::site(10_000),
         }
     }
-}
-
-/// Makes the simulated BMCs of this process accept X25519, as OpenSSL does. rustls would insist on P-384, and the one
-/// thread of 10,000 BMCs then falls so far behind that power actions time out. `power::load` covers P-384.
-fn use_fast_key_exchange() -> Result<()> {
-    #[allow(deprecated)] // Upstream prefers post-quantum algorithms, which need another C library.
-    let mut provider = ring::default_provider();
-    provider.kx_groups = vec![ring::kx_group::X25519];
-    provider
-        .install_default()
-        .map_err(|_| anyhow!("this test needs a process of its own; run it with `make test-long`"))
 }
 
 fn site(count: usize) -> Result<()> {
@@ -69,6 +57,7 @@ fn site(count: usize) -> Result<()> {
         began: Instant::now(),
         ends: Vec::new(),
         peaks_kib: [None; NODES as usize],
+        planned_leaders: 1,
     };
     with_logs(&cluster, || {
         operator.prepare()?;
@@ -84,6 +73,8 @@ struct Operator<'a> {
     ends: Vec<(&'static str, Duration)>,
     /// The most memory that each node had before its restart. None until then.
     peaks_kib: [Option<u64>; NODES as usize],
+    /// The founder, and one for each leader that was restarted.
+    planned_leaders: usize,
 }
 
 impl Operator<'_> {
@@ -181,6 +172,7 @@ impl Operator<'_> {
         let index = indexes.find(|index| self.peaks_kib[*index].is_none());
         let index = index.context("all nodes were restarted already")?;
         let node = cluster.node(index);
+        self.planned_leaders += usize::from(index == leader);
         wait_until("a node to be drained", BOOT, || {
             cluster
                 .cli(&["cluster", "drain", node.name(), "--wait", "10s"])?
@@ -208,6 +200,15 @@ impl Operator<'_> {
         self.ends.push((phase, elapsed));
     }
 
+    /// How often a node has become the leader although nobody had asked for that.
+    fn unplanned_elections(&self) -> usize {
+        let has_won =
+            |line: &&str| line.contains("the leader changed") && line.contains("leading=true");
+        let nodes = self.cluster.nodes().iter();
+        let wins = nodes.map(|node| node.log().lines().filter(has_won).count());
+        wins.sum::<usize>().saturating_sub(self.planned_leaders)
+    }
+
     /// The seconds of the phases and the memory of the nodes, as tables.
     fn figures(&self) -> Result<String> {
         let mut text = format!(
@@ -220,6 +221,7 @@ impl Operator<'_> {
             last = end;
         }
         text += &format!("| total | {} |\n\n", last.as_secs());
+        text += &format!("Unplanned elections: {}\n\n", self.unplanned_elections());
         text += "| node | peak MiB | final MiB |\n|---|---:|---:|\n";
         for (node, before) in self.cluster.nodes().iter().zip(self.peaks_kib) {
             let peak = node.memory_kib("VmHWM")?.max(before.unwrap_or_default());
