@@ -46,12 +46,25 @@ const KINDS: [Fault; 23] = [
     |world| Box::pin(async move { half_working::block_port(&world).await }),
 ];
 
+/// The only kind in some seeds. Among the others it would be too rare to meet a lease that was confirmed just before.
+const CUT_AND_CRASH: [Fault; 1] = [|world| Box::pin(async move { cut_and_crash(&world).await })];
+
+/// Whether all faults of a seed are those of [`cut_and_crash`].
+pub fn only_cuts_and_crashes(seed: u64) -> bool {
+    seed % 16 == 15
+}
+
 /// Makes faults until `until`, then mends everything. Returns how many there were.
-pub async fn run(world: &Arc<World>, until: Duration) -> u64 {
+pub async fn run(world: &Arc<World>, seed: u64, until: Duration) -> u64 {
+    let kinds: &[Fault] = if only_cuts_and_crashes(seed) {
+        &CUT_AND_CRASH
+    } else {
+        &KINDS
+    };
     let mut faults = 0;
     while world.oracle.now() < until && world.oracle.violation().is_none() {
         sleep(world.chance.millis(500..4000)).await;
-        let Some(fault) = world.chance.pick(&KINDS) else {
+        let Some(fault) = world.chance.pick(kinds) else {
             break;
         };
         fault(Arc::clone(world)).await;
@@ -197,6 +210,24 @@ async fn cut_leader(world: &Arc<World>) {
     }
     pause(world).await;
     world.net.heal();
+}
+
+/// A follower is cut off, confirms leases that the others see released, and forgets that in a crash.
+async fn cut_and_crash(world: &Arc<World>) {
+    let mut followers = world.alive();
+    followers.retain(|node| Some(*node) != world.leader());
+    let Some(node) = world.chance.pick(&followers) else {
+        return;
+    };
+    let mut others = world.all();
+    others.retain(|other| *other != node);
+    world.oracle.note(format!("node {node} is cut off"));
+    world.net.cut(&[node], &others);
+    world.net.cut(&others, &[node]);
+    sleep(world.chance.millis(1000..4000)).await;
+    world.kill(node, true);
+    world.net.heal();
+    world.start_all().await;
 }
 
 async fn storm(world: &Arc<World>) {

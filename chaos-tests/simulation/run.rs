@@ -112,7 +112,9 @@ async fn live(seed: u64, mutant: Option<Mutant>, echo: bool, steps: &AtomicU64) 
                 reservations::start_clients(&world);
             }
             let until = oracle.now() + site.stretch(CHAOS);
-            if let Some(made) = until_broken(break_things(&world, until), &oracle, steps).await {
+            if let Some(made) =
+                until_broken(break_things(&world, seed, until), &oracle, steps).await
+            {
                 faults = made;
                 let healing = heal(
                     &world,
@@ -171,10 +173,10 @@ async fn live(seed: u64, mutant: Option<Mutant>, echo: bool, steps: &AtomicU64) 
 }
 
 /// Makes faults, and checks liveness meanwhile. Returns how many faults there were.
-async fn break_things(world: &Arc<World>, until: Duration) -> u64 {
+async fn break_things(world: &Arc<World>, seed: u64, until: Duration) -> u64 {
     tokio::select! {
         biased;
-        made = faults::run(world, until) => made,
+        made = faults::run(world, seed, until) => made,
         () = liveness::watch(world) => 0,
     }
 }

@@ -11,7 +11,7 @@ use parking_lot::Mutex;
 
 use crate::mutant::Mutant;
 use crate::run::{Report, run};
-use crate::{claims, jobs, reservations};
+use crate::{claims, faults, jobs, reservations};
 
 /// Tells the child which seed to run, and with what broken.
 const SEED: &str = "MUSTER_SIM_SEED";
@@ -87,6 +87,7 @@ fn report(seed: u64, mutant: Option<Mutant>) -> Result<Report, String> {
 fn can_catch(seed: u64, mutant: Mutant) -> bool {
     match mutant {
         Mutant::UnblockAlone => reservations::is_in(seed, Some(mutant)),
+        Mutant::ForgetEarlierLives => faults::only_cuts_and_crashes(seed),
         _ if mutant.needs_jobs() => jobs::is_in(seed),
         _ if mutant.needs_claims() => claims::is_in(seed, Some(mutant)),
         _ => true,
@@ -301,7 +302,7 @@ mutants! {
     ack_before_commit: AckBeforeCommit by 1,
     forget_quarantine: ForgetQuarantine by 1,
     forget_promises: ForgetPromises by 2,
-    forget_earlier_lives: ForgetEarlierLives by 56,
+    forget_earlier_lives: ForgetEarlierLives by 15,
     forget_margin: ForgetMargin by 3,
     read_without_index: ReadWithoutIndex by 1,
     read_before_applied: ReadBeforeApplied by 1,
