@@ -125,6 +125,7 @@ fn decide(
     if write.is_some() {
         reply.again_secs = 1;
     } else if reply.again_secs == 0 {
+        // The decision has asked for no pause of its own.
         reply.again_secs = muster_types::agent::report_pause_secs(state.agents());
     }
     Ok((reply, write))

@@ -201,12 +201,14 @@ impl Operator<'_> {
     }
 
     /// How often a node has become the leader although nobody had asked for that.
-    fn unplanned_elections(&self) -> usize {
+    fn unplanned_elections(&self) -> Result<usize> {
         let has_won =
             |line: &&str| line.contains("the leader changed") && line.contains("leading=true");
         let nodes = self.cluster.nodes().iter();
         let wins = nodes.map(|node| node.log().lines().filter(has_won).count());
-        wins.sum::<usize>().saturating_sub(self.planned_leaders)
+        let wins: usize = wins.sum();
+        ensure!(wins > 0, "no log says that its node has become the leader");
+        Ok(wins.saturating_sub(self.planned_leaders))
     }
 
     /// The seconds of the phases and the memory of the nodes, as tables.
@@ -221,7 +223,7 @@ impl Operator<'_> {
             last = end;
         }
         text += &format!("| total | {} |\n\n", last.as_secs());
-        text += &format!("Unplanned elections: {}\n\n", self.unplanned_elections());
+        text += &format!("Unplanned elections: {}\n\n", self.unplanned_elections()?);
         text += "| node | peak MiB | final MiB |\n|---|---:|---:|\n";
         for (node, before) in self.cluster.nodes().iter().zip(self.peaks_kib) {
             let peak = node.memory_kib("VmHWM")?.max(before.unwrap_or_default());

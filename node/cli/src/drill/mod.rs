@@ -3,8 +3,8 @@
 
 mod client;
 mod measure;
-mod report;
-mod site;
+pub(crate) mod report;
+pub(crate) mod site;
 mod stored_reports;
 
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
@@ -39,7 +39,7 @@ pub enum DrillCommand {
     ///
     /// The node continues by itself.
     NodeLoss {
-        /// Pause the node with this name or id [default: a node that is not the leader].
+        /// Pause the node with this name or id [default: a node that is neither the leader nor a witness].
         #[arg(long)]
         node: Option<String>,
         /// How to run the drill.

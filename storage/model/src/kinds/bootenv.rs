@@ -54,8 +54,8 @@ pub struct Bootenv {
     #[serde(default)]
     #[schemars(extend("examples" = [[{"path": "preseed.cfg", "template": "preseed"}]]))]
     pub files: Vec<RenderedFile>,
-    /// A template that checks the params of a machine. Each line that it prints is a reason why the machine cannot boot
-    /// this bootenv, unless the line begins with `warning:`.
+    /// The name of a template that checks the params of a machine. Each line that it prints is a reason why the machine
+    /// cannot boot this bootenv, unless the line begins with `warning:`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(extend("examples" = ["debian/checks"]))]
     pub checks: Option<String>,

@@ -31,7 +31,7 @@ pub const DISCOVERY: &str = "discovery";
 /// The most machines on the list. Anybody on a subnet can add to it.
 pub const DISCOVERED_MAX: usize = 5000;
 
-/// The most machines that come onto the list in a minute, and have to wait there.
+/// The most machines that come onto the list in a minute. One that a rule accepts counts only until it is accepted.
 pub const DISCOVERED_PER_MINUTE: u32 = 600;
 
 /// The same limit until the upgrade to schema 6 is finalized.

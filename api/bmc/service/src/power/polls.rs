@@ -118,17 +118,18 @@ fn due(
         if let Some(due_at) = polled.due.filter(|at| *at <= now || is_new)
             && !is_refused
             && power.open_order().is_none()
+            && let Some(machine) = state.machine_with_uuid(power.machine)
+            && machine.bmc.as_ref().is_some_and(|bmc| !bmc.no_polling)
+            && !state.can_only_wake(machine)
         {
-            waiting.push((Reverse(is_new), due_at, power.machine));
+            waiting.push((is_new, due_at, machine));
         }
     }
-    waiting.sort_unstable();
-    let begin = |(Reverse(is_new), _, uuid): (Reverse<bool>, Instant, Uuid)| {
-        let machine = state
-            .machine_with_uuid(uuid)
-            .filter(|machine| machine.bmc.as_ref().is_some_and(|bmc| !bmc.no_polling))
-            .filter(|machine| !state.can_only_wake(machine))?;
-        let polled = all.get_mut(&uuid)?;
+    waiting.sort_unstable_by_key(|(is_new, due_at, machine)| {
+        (Reverse(*is_new), *due_at, machine.uuid)
+    });
+    let begin = |(is_new, _, machine): (bool, Instant, &Machine)| {
+        let polled = all.get_mut(&machine.uuid)?;
         if is_new {
             (polled.failures, polled.shortcuts, polled.answered) = (0, None, None);
         }
