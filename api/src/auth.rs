@@ -1,11 +1,11 @@
 //! Who sends a request: found by HTTP Basic, a bearer token, or as root on the socket of the node.
 
 mod former_tokens;
-mod hashing;
-mod login_throttle;
+pub(crate) mod hashing;
+pub(crate) mod login_throttle;
 mod passwords;
 mod revocation_freshness;
-mod socket;
+pub(crate) mod socket;
 mod tokens;
 
 pub(crate) use former_tokens::former_token;

@@ -10,6 +10,8 @@ mod compat;
 pub mod oidc;
 pub mod rest;
 pub mod server;
+#[cfg(feature = "test-support")]
+pub mod test_support;
 
 use std::sync::Arc;
 

@@ -54,10 +54,10 @@ const PREFACE: usize = 24;
 const PING: (Duration, Duration) = (Duration::from_secs(20), Duration::from_secs(10));
 
 /// Time-out for the TLS handshake, and for the headers of a request from their first byte.
-const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
+pub const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Time-out for an idle connection. It is longer than that of most clients.
-const IDLE_TIMEOUT: Duration = Duration::from_secs(75);
+pub const IDLE_TIMEOUT: Duration = Duration::from_secs(75);
 
 /// How long open requests may take once the server stops.
 const STOP_TIMEOUT: Duration = Duration::from_secs(5);
@@ -322,13 +322,15 @@ pub fn count_malformed(service: &'static str, error: &hyper::Error) {
 }
 
 /// The HTTP version of a connection.
-enum Http {
+pub enum Http {
+    /// HTTP/1.1.
     One,
+    /// HTTP/2.
     Two,
 }
 
 /// Serves one connection. Each of its requests gets what is `known` about the client.
-async fn serve(
+pub async fn serve(
     stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,
     version: Http,
     (peer, known): (Peer, Extensions),
@@ -383,83 +385,5 @@ async fn serve(
     if let Err(error) = result {
         count_malformed("api", &error);
         tracing::debug!(%error, "connection ended");
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    #![allow(clippy::unwrap_used)]
-
-    use axum::routing::get;
-    use rustls::server::ResolvesServerCertUsingSni;
-    use tokio::io::{AsyncWriteExt as _, DuplexStream};
-    use tokio::time::{Instant, sleep};
-
-    use super::*;
-
-    const REQUEST: &[u8] = b"GET / HTTP/1.1\r\nhost: node\r\n\r\n";
-
-    /// Connects to a server that has one route.
-    fn connect(peer: Peer) -> DuplexStream {
-        let provider = Arc::new(muster_raft::crypto());
-        let tls = rustls::ServerConfig::builder_with_provider(provider)
-            .with_safe_default_protocol_versions()
-            .unwrap()
-            .with_no_client_auth()
-            .with_cert_resolver(Arc::new(ResolvesServerCertUsingSni::new()));
-        let router = Router::new().route("/", get(async || "yes"));
-        let serving = Serving::new(router, Arc::new(tls));
-        let (client, server) = tokio::io::duplex(4096);
-        tokio::spawn(async move {
-            let graceful = GracefulShutdown::new();
-            serve(
-                server,
-                Http::One,
-                (peer, Extensions::new()),
-                serving,
-                graceful.watcher(),
-            )
-            .await;
-        });
-        client
-    }
-
-    /// Reads until the response is complete or the connection is closed.
-    async fn answer(client: &mut DuplexStream) -> String {
-        let mut text = Vec::new();
-        while !text.ends_with(b"yes") && client.read_buf(&mut text).await.unwrap() > 0 {}
-        String::from_utf8(text).unwrap()
-    }
-
-    #[tokio::test(start_paused = true)]
-    async fn an_idle_connection_is_kept_for_a_while() {
-        let mut client = connect(Peer::Remote);
-        for _ in 0..3 {
-            sleep(IDLE_TIMEOUT - Duration::from_secs(1)).await;
-            client.write_all(REQUEST).await.unwrap();
-            assert!(answer(&mut client).await.starts_with("HTTP/1.1 200"));
-        }
-        let begun = Instant::now();
-        assert_eq!(answer(&mut client).await, "");
-        assert_eq!(begun.elapsed().as_secs(), IDLE_TIMEOUT.as_secs());
-        // On the Unix socket, the header time-out starts when the client connects.
-        let begun = Instant::now();
-        let mut silent = connect(Peer::Local { uid: 0 });
-        answer(&mut silent).await;
-        assert_eq!(begun.elapsed().as_secs(), HANDSHAKE_TIMEOUT.as_secs());
-    }
-
-    #[tokio::test(start_paused = true)]
-    async fn incomplete_headers_time_out() {
-        let mut client = connect(Peer::Remote);
-        client.write_all(REQUEST).await.unwrap();
-        answer(&mut client).await;
-        sleep(IDLE_TIMEOUT / 2).await;
-        let begun = Instant::now();
-        client.write_all(&REQUEST[..20]).await.unwrap();
-        let told = answer(&mut client).await;
-        assert!(told.starts_with("HTTP/1.1 408"), "{told}");
-        assert!(told.contains("too_slow"), "{told}");
-        assert_eq!(begun.elapsed().as_secs(), HANDSHAKE_TIMEOUT.as_secs());
     }
 }

@@ -282,7 +282,7 @@ impl Drain {
 
 /// Whether stopping a node makes nothing worse: it does not vote, it is the only voter, there is no quorum anyway, or the
 /// healthy others can write without it.
-fn may_stop(
+pub fn may_stop(
     view: &View,
     node: u64,
     has_quorum: bool,
@@ -314,48 +314,4 @@ pub fn can_write(view: &View, broken: &[BrokenPath], takes_part: impl Fn(u64) ->
         takes_part(leader) && view.is_quorum(|id| takes_part(id) && !is_cut_off(id))
     };
     view.all_voters().into_iter().any(can_lead)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_node_is_spared_when_the_others_are_a_majority_or_there_is_none_to_lose() {
-        let cases: [(&[u64], u64, &[u64], bool); 9] = [
-            (&[1, 2, 3], 1, &[2, 3], true),
-            (&[1, 2, 3], 1, &[2], false),
-            // No majority even with it.
-            (&[1, 2, 3], 1, &[], true),
-            (&[1], 1, &[], true),
-            (&[1, 2], 1, &[2], false),
-            (&[1, 2], 1, &[], true),
-            // It does not vote.
-            (&[1, 2, 3], 9, &[2, 3], true),
-            (&[1, 2, 3, 4], 1, &[2, 3], false),
-            (&[1, 2, 3, 4, 5], 1, &[2, 3, 4], true),
-        ];
-        for (voters, node, live, spared) in cases {
-            let view = View {
-                voters: vec![voters.iter().copied().collect()],
-                ..View::default()
-            };
-            let is_live = |id| live.contains(&id);
-            assert_eq!(
-                may_stop(&view, node, false, &[], is_live, is_live),
-                spared,
-                "{voters:?} without {node}, {live:?}"
-            );
-        }
-    }
-
-    #[test]
-    fn a_peer_that_is_live_but_not_healthy_does_not_count() {
-        let view = View {
-            voters: vec![[1, 2, 3].into()],
-            ..View::default()
-        };
-        assert!(!may_stop(&view, 1, true, &[], |_| true, |id| id == 2));
-        assert!(!may_stop(&view, 1, true, &[], |_| true, |_| false));
-    }
 }

@@ -33,11 +33,11 @@ struct LackingEntry {
 
 /// Tells a leader that has lost its own entries from one whose status was only late.
 #[derive(Default)]
-struct LossDetector(Option<LackingEntry>);
+pub struct LossDetector(Option<LackingEntry>);
 
 impl LossDetector {
     /// Takes a status of the author of the last committed entry. Returns an entry that the author has lost.
-    fn observe(
+    pub fn observe(
         &mut self,
         committed: LogId,
         is_lacking: impl Fn(&LogId) -> bool,
@@ -171,7 +171,7 @@ impl ForkGuard {
 }
 
 /// Whether no log can hold both the entry `other` and the committed log that ends with `committed`.
-fn contradicts(other: LogId, committed: LogId, own_at: impl Fn(u64) -> Option<LogId>) -> bool {
+pub fn contradicts(other: LogId, committed: LogId, own_at: impl Fn(u64) -> Option<LogId>) -> bool {
     let (other_leader, own_leader) = (other.committed_leader_id(), committed.committed_leader_id());
     if other_leader == own_leader {
         return false;
@@ -182,67 +182,4 @@ fn contradicts(other: LogId, committed: LogId, own_at: impl Fn(u64) -> Option<Lo
     other_leader > own_leader
         || other.index() == committed.index()
         || own_at(other.index()).is_some_and(|own| own != other)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn id(term: u64, index: u64) -> LogId {
-        proto::LogId {
-            term,
-            node: 1,
-            index,
-        }
-        .into()
-    }
-
-    /// Gives a detector one status every 100 ms. Each has the committed index of this node, and the leader's last index.
-    fn first_loss(statuses: impl IntoIterator<Item = (u64, u64)>) -> Option<u64> {
-        let (mut detector, start) = (LossDetector::default(), Instant::now());
-        let mut statuses = statuses.into_iter().zip(0..);
-        statuses.find_map(|((committed, last_log), number)| {
-            let now = start + Duration::from_millis(100 * number);
-            let is_lacking = |entry: &LogId| last_log < entry.index();
-            let lost = detector.observe(id(2, committed), is_lacking, now)?;
-            Some(lost.index())
-        })
-    }
-
-    #[test]
-    fn a_leader_that_resumes_with_a_shorter_log_has_lost_entries() {
-        assert_eq!(first_loss([(20, 15); 30]), Some(20));
-        assert_eq!(first_loss([(20, 15); 15]), None, "too early to say");
-    }
-
-    #[test]
-    fn a_busy_leader_whose_status_is_always_late_has_lost_nothing() {
-        let late = (20..200).map(|committed| (committed, committed - 5));
-        assert_eq!(first_loss(late), None);
-    }
-
-    #[test]
-    fn an_entry_contradicts_the_committed_log_if_no_log_can_hold_both() {
-        // Entries up to 4 are purged, those up to 9 are of term 2, and those up to 20 of term 4.
-        let own_at = |index| (index > 4).then(|| id(if index < 10 { 2 } else { 4 }, index));
-        for (term, index, expected) in [
-            (1, 3, false),
-            (2, 9, false),
-            (4, 15, false),
-            (4, 25, false),
-            (5, 21, false),
-            (3, 9, true),
-            (2, 10, true),
-            (3, 20, true),
-            (3, 25, true),
-            (5, 3, true),
-            (5, 20, true),
-        ] {
-            assert_eq!(
-                contradicts(id(term, index), id(4, 20), own_at),
-                expected,
-                "term {term}, index {index}"
-            );
-        }
-    }
 }

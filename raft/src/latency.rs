@@ -72,6 +72,7 @@ impl Latency {
 pub struct RecentDurations(VecDeque<Duration>);
 
 impl RecentDurations {
+    /// Adds a measurement, and drops the oldest.
     pub fn record(&mut self, duration: Duration) {
         self.0.truncate(SAMPLES - 1);
         self.0.push_front(duration);
@@ -82,28 +83,5 @@ impl RecentDurations {
         let mut sorted = Vec::from_iter(self.0.iter().copied());
         sorted.sort_unstable();
         sorted.get(sorted.len().checked_sub(1)? / 2).copied()
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn only_lasting_slowness_changes_the_figure() {
-        for (measured, expected) in [
-            (&[][..], None),
-            (&[1, 900], Some(1)),
-            (&[1, 1, 1, 1, 1, 900, 900], Some(1)),
-            (&[1, 1, 1, 1, 1, 120, 120, 120], Some(120)),
-            (&[120, 120, 120, 120, 120, 1, 1, 1], Some(1)),
-        ] {
-            let mut recent = RecentDurations::default();
-            for millis in measured {
-                recent.record(Duration::from_millis(*millis));
-            }
-            let expected = expected.map(Duration::from_millis);
-            assert_eq!(recent.typical(), expected, "{measured:?}");
-        }
     }
 }

@@ -64,7 +64,8 @@ pub async fn reach<T, F: Future<Output = Result<Response<T>, Status>>>(
     }
 }
 
-fn no_answer(name: &str, hints: &Hints, status: &Status) -> String {
+/// Tells the user why a node has not answered.
+pub fn no_answer(name: &str, hints: &Hints, status: &Status) -> String {
     match status.code() {
         Code::Unimplemented => {
             format!("node `{name}` runs a version that {}", hints.old_version)
@@ -106,45 +107,4 @@ pub fn decode(cause: i32, problem: String) -> Result<(), Error> {
         Ok(Cause::NotYet) => Error::NotYet(problem),
         Ok(Cause::Refused) | Err(_) => Error::Refused(problem),
     })
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_node_of_an_older_version_is_told_apart_from_one_that_is_gone() {
-        let hints = Hints {
-            not_live: "",
-            old_version: "cannot do it; ask it with --endpoint",
-        };
-        let old = no_answer("a", &hints, &Status::unimplemented(""));
-        assert!(old.contains("--endpoint"), "{old}");
-        let gone = Status::unavailable("tcp connect error");
-        let gone = no_answer("a", &hints, &gone);
-        assert!(gone.contains("tcp connect error"), "{gone}");
-    }
-
-    fn arrives_as(error: Error) -> Error {
-        let (cause, problem) = encode(Err(error));
-        decode(cause, problem).unwrap_err()
-    }
-
-    #[test]
-    fn an_error_keeps_its_kind_on_the_way() {
-        assert!(matches!(arrives_as(Error::Timeout), Error::Timeout));
-        assert!(matches!(arrives_as(Error::NoLeader), Error::NoLeader));
-        assert!(matches!(arrives_as(Error::Overloaded), Error::Overloaded));
-        let not_yet = arrives_as(Error::NotYet("later".into()));
-        assert!(matches!(not_yet, Error::NotYet(why) if why == "later"));
-        let refused = arrives_as(Error::Refused("no".into()));
-        assert!(matches!(refused, Error::Refused(why) if why == "no"));
-        let stopped = arrives_as(Error::Stopped("a failed disk".into()));
-        assert!(matches!(stopped, Error::Refused(why) if why.contains("a failed disk")));
-        let (cause, problem) = encode(Ok(()));
-        assert!(decode(cause, problem).is_ok());
-        // From a newer version.
-        let unknown = decode(99, "new".into());
-        assert!(matches!(unknown, Err(Error::Refused(why)) if why == "new"));
-    }
 }

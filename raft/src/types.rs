@@ -63,7 +63,9 @@ openraft::declare_raft_types!(
         Node = Address,
 );
 
+/// The term, leader and index of a log entry.
 pub type LogId = openraft::alias::LogIdOf<TypeConfig>;
+/// The leader that a node has voted for, with its term.
 pub type Vote = openraft::alias::VoteOf<TypeConfig>;
 pub type LogEntry = openraft::Entry<LeaderId, EntryPayload<EntryBytes, Membership>>;
 pub type LeaderId = openraft::impls::leader_id_adv::LeaderId<u64, u64>;

@@ -10,10 +10,10 @@ use tokio::sync::Semaphore;
 
 /// How many passwords are checked at the same time. Each check takes 19 MiB and about 30 ms of a core,
 /// and somebody who guesses passwords must not slow down the node.
-const CHECKS_MAX: usize = 2;
+pub const CHECKS_MAX: usize = 2;
 
 /// How many requests may wait for a check. More are refused at once.
-const CHECKS_WAITING_MAX: usize = 64;
+pub const CHECKS_WAITING_MAX: usize = 64;
 
 /// Longest password, in octets.
 const PASSWORD_MAX: usize = 1024;
@@ -21,9 +21,11 @@ const PASSWORD_MAX: usize = 1024;
 static CHECKS: LazyLock<Checks> = LazyLock::new(Checks::default);
 
 /// Limits how much of the node hashing passwords may use.
-struct Checks {
-    waiting: Semaphore,
-    running: Arc<Semaphore>,
+pub struct Checks {
+    /// The places of requests that wait.
+    pub waiting: Semaphore,
+    /// The places of checks that run.
+    pub running: Arc<Semaphore>,
 }
 
 impl Default for Checks {
@@ -37,7 +39,7 @@ impl Default for Checks {
 
 impl Checks {
     /// Works on a thread of its own when it is its turn.
-    async fn run<T: Send + 'static>(
+    pub async fn run<T: Send + 'static>(
         &self,
         work: impl FnOnce() -> T + Send + 'static,
     ) -> Result<T, Problem> {
@@ -125,66 +127,4 @@ fn output(argon2: &Argon2<'_>, password: &str, salt: &Salt) -> Option<Output> {
     let mut bytes = vec![0; length.unwrap_or(Params::DEFAULT_OUTPUT_LEN)];
     muster_raft::derive_from_password(argon2, password, salt, &mut bytes).ok()?;
     Output::new(&bytes).ok()
-}
-
-#[cfg(test)]
-mod tests {
-    #![allow(clippy::unwrap_used)]
-
-    use argon2::password_hash::{PasswordHasher as _, PasswordVerifier as _};
-
-    use super::*;
-
-    #[tokio::test]
-    async fn hashes_are_those_of_the_library() {
-        let ours = hash_password("right".to_owned()).await.unwrap();
-        let parsed = PasswordHash::new(&ours).unwrap();
-        Argon2::default()
-            .verify_password(b"right", &parsed)
-            .unwrap();
-
-        let cheap = Argon2::from(Params::new(64, 1, 2, Some(20)).unwrap());
-        let theirs = cheap.hash_password(b"right").unwrap().to_string();
-        for hash in [ours, theirs] {
-            assert!(is_password("right", &hash).await.unwrap(), "{hash}");
-            assert!(!is_password("wrong", &hash).await.unwrap(), "{hash}");
-        }
-    }
-
-    #[tokio::test]
-    async fn a_cancelled_check_keeps_its_place_until_it_ends() {
-        let checks = Arc::new(Checks::default());
-        let mut ends = Vec::new();
-        let mut tasks = Vec::new();
-        for _ in 0..CHECKS_MAX {
-            let (end, ended) = std::sync::mpsc::channel::<()>();
-            ends.push(end);
-            let checks = Arc::clone(&checks);
-            tasks.push(tokio::spawn(async move {
-                checks.run(move || ended.recv().is_ok()).await
-            }));
-        }
-        while checks.running.available_permits() > 0 {
-            tokio::task::yield_now().await;
-        }
-        for task in tasks {
-            task.abort();
-            assert!(task.await.is_err());
-        }
-        assert_eq!(checks.running.available_permits(), 0);
-        let waiting: Vec<_> = (0..CHECKS_WAITING_MAX)
-            .map(|_| {
-                let checks = Arc::clone(&checks);
-                tokio::spawn(async move { checks.run(|| ()).await })
-            })
-            .collect();
-        while checks.waiting.available_permits() > 0 {
-            tokio::task::yield_now().await;
-        }
-        assert_eq!(checks.run(|| ()).await.unwrap_err().status, 503);
-        drop(ends);
-        for task in waiting {
-            task.await.unwrap().unwrap();
-        }
-    }
 }

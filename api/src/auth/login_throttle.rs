@@ -88,6 +88,11 @@ pub struct Turn<'a> {
 }
 
 impl LoginThrottle {
+    /// The queue of a lane in which this name waits.
+    pub fn queue_of(&self, name: &str) -> u64 {
+        self.names.hash_one(name) % QUEUES
+    }
+
     /// Waits for a turn. `is_known` says that this user has signed on from this address before.
     pub async fn turn(
         &self,
@@ -95,6 +100,7 @@ impl LoginThrottle {
         from: Option<IpAddr>,
         is_known: bool,
     ) -> Result<Turn<'_>, Problem> {
+        let queue = self.queue_of(name);
         let name = self.names.hash_one(name);
         let lane = Key::Lane {
             network: from.map(network),
@@ -105,7 +111,7 @@ impl LoginThrottle {
         let gate = self.with(lane, |count| Arc::clone(&count.gate));
         let entering = async {
             // One attempt for each name stands at the gate, so a flood for one name keeps no other name out.
-            let queue = Arc::clone(gate.queues.lock().entry(name % QUEUES).or_default());
+            let queue = Arc::clone(gate.queues.lock().entry(queue).or_default());
             let _first = queue.lock().await;
             Arc::clone(&gate.turn).lock_owned().await
         };
@@ -172,30 +178,4 @@ fn slowed() -> Problem {
         Code::Slowed,
         "too many wrong passwords come from your address; try again in a few seconds, or use a token",
     )
-}
-
-#[cfg(test)]
-mod tests {
-    use futures::future::join_all;
-
-    use super::*;
-
-    #[tokio::test(start_paused = true)]
-    async fn a_flood_for_one_name_lets_another_one_in_at_the_same_address() {
-        let guesses = LoginThrottle::default();
-        let queue = |name: &str| guesses.names.hash_one(name) % QUEUES;
-        let other = (0..100)
-            .map(|it| it.to_string())
-            .find(|it| queue(it) != queue("admin"))
-            .unwrap_or_default();
-        let gets_a_turn = async |name| guesses.turn(name, None, false).await.is_ok();
-        let turns = join_all(
-            ["admin"; 28]
-                .into_iter()
-                .chain([other.as_str()])
-                .map(gets_a_turn),
-        )
-        .await;
-        assert_eq!(turns[27..], [false, true]);
-    }
 }

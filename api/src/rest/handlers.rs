@@ -70,6 +70,12 @@ impl Handlers {
         }
     }
 
+    /// The names of the endpoints that have a handler.
+    #[cfg(feature = "test-support")]
+    pub fn names(&self) -> impl Iterator<Item = &'static str> {
+        self.0.keys().copied()
+    }
+
     /// A router for some of the routes. The paths below [`ROOT`] are without it.
     pub fn router(&self, app: &Shared, is_meant: fn(&Route) -> bool) -> Router<Shared> {
         let mut router = Router::new();
@@ -176,16 +182,3 @@ macro_rules! fits {
 }
 
 fits!(T1 T2 T3 T4 T5 T6 T7 T8);
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn every_endpoint_has_a_handler() {
-        let declared: BTreeSet<&str> = ROUTES.iter().map(|it| it.name).collect();
-        let bound: BTreeSet<&str> = crate::rest::handlers().0.into_keys().collect();
-        let missing: Vec<_> = declared.difference(&bound).collect();
-        assert!(missing.is_empty(), "bind a handler to {missing:?}");
-    }
-}

@@ -8,11 +8,11 @@ mod claims;
 mod cluster;
 mod events;
 mod exec;
-mod files;
+pub(crate) mod files;
 mod handlers;
 mod history;
-mod jobs;
-mod layers;
+pub(crate) mod jobs;
+pub(crate) mod layers;
 mod leases;
 mod lookup;
 mod machines;
@@ -21,7 +21,7 @@ mod openapi;
 mod page;
 mod request;
 mod setup;
-mod write;
+pub(crate) mod write;
 mod zones;
 
 use axum::Router;
@@ -43,7 +43,7 @@ pub(crate) use cluster::backup::BACKUPS_MAX;
 pub use openapi::document as openapi_document;
 
 /// Each file binds its handlers to their endpoints.
-fn handlers() -> Handlers {
+pub fn handlers() -> Handlers {
     let mut handlers = Handlers::default();
     for bind in [
         accounts::sign_on::bind,

@@ -56,6 +56,7 @@ mod named;
 mod objects;
 mod old_clients;
 mod openapi;
+mod parts;
 mod power;
 mod preview;
 mod query;

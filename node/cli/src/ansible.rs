@@ -84,7 +84,7 @@ pub async fn run(context: &Context, options: &InventoryOptions) -> Result<(), Er
 }
 
 /// Says where a playbook would get values that another user has chosen.
-fn tenant_warning(hosts: &[InventoryHost]) -> Option<String> {
+pub fn tenant_warning(hosts: &[InventoryHost]) -> Option<String> {
     let affected = hosts.iter().filter(|host| !host.tenant_params.is_empty());
     let machines = Vec::from_iter(affected.map(|host| host.name.clone()));
     let params = BTreeSet::from_iter(hosts.iter().flat_map(|host| &host.tenant_params));
@@ -97,7 +97,7 @@ fn tenant_warning(hosts: &[InventoryHost]) -> Option<String> {
 
 /// A host with the name of a group would give its variables to the whole group, and `localhost` would get the tasks that
 /// are meant for the host of Ansible. So such a machine gets another name.
-fn inventory(hosts: &[InventoryHost], has_cobbler_groups: bool) -> Value {
+pub fn inventory(hosts: &[InventoryHost], has_cobbler_groups: bool) -> Value {
     let machines = BTreeSet::from_iter(hosts.iter().map(|host| host.name.as_str()));
     let mut groups = BTreeMap::<String, BTreeSet<&str>>::new();
     for host in hosts {
@@ -168,7 +168,11 @@ fn status(host: &InventoryHost) -> impl Iterator<Item = (&'static str, &str)> {
 }
 
 /// The variables of the machine with a name, or else of the host that the inventory calls so.
-fn variables_of(name: &str, hosts: &[InventoryHost], has_cobbler_groups: bool) -> Option<Value> {
+pub fn variables_of(
+    name: &str,
+    hosts: &[InventoryHost],
+    has_cobbler_groups: bool,
+) -> Option<Value> {
     if let Some(host) = hosts.iter().find(|it| it.name == name) {
         return Some(variables(host));
     }
@@ -219,81 +223,5 @@ fn as_text(value: Value) -> Value {
             plain.map(|(key, value)| (key, as_text(value))).collect()
         }
         other => other,
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn no_host_has_a_name_that_means_something_else_to_ansible() {
-        let names = ["all", "all.machine", "localhost", "muster", "web1"];
-        let hosts = names.map(|name| InventoryHost {
-            name: name.to_owned(),
-            ..InventoryHost::default()
-        });
-        let found = inventory(&hosts, false);
-        let expected = [
-            "all.machine.machine",
-            "all.machine",
-            "localhost.machine",
-            "muster.machine",
-            "web1",
-        ];
-        assert_eq!(found["muster"]["hosts"], json!(expected));
-        for (host, machine) in expected.into_iter().zip(names) {
-            let name = &found["_meta"]["hostvars"][host]["muster_name"];
-            assert_eq!(name["__ansible_unsafe"], machine);
-            let alone = variables_of(host, &hosts, false).unwrap();
-            assert_eq!(alone["muster_name"], *name);
-        }
-    }
-
-    #[test]
-    fn the_status_and_the_params_of_the_site_have_names_of_their_own() {
-        let hosts = [InventoryHost {
-            name: "m1".to_owned(),
-            labels: [("status".to_owned(), "active".to_owned())].into(),
-            status: Some("failed".to_owned()),
-            status_reason: Some("{{ 6*7 }}".to_owned()),
-            site_params: Some(muster_types::values::Fields(json!({"port": 80}))),
-            tenant_params: vec!["port".to_owned()],
-            ..InventoryHost::default()
-        }];
-        let found = inventory(&hosts, false);
-        for group in ["status_failed", "label_status_active"] {
-            assert_eq!(found[group]["hosts"], json!(["m1"]), "{group}");
-        }
-        let variables = &found["_meta"]["hostvars"]["m1"];
-        assert_eq!(
-            variables["muster_status_reason"]["__ansible_unsafe"],
-            "{{ 6*7 }}"
-        );
-        assert_eq!(variables["muster_site_params"]["port"], 80);
-        assert!(
-            tenant_warning(&hosts)
-                .unwrap()
-                .contains("port in `muster_params` of m1")
-        );
-    }
-
-    #[test]
-    fn a_claim_renames_no_host() {
-        let host = InventoryHost {
-            name: "holder_db".to_owned(),
-            holder: Some("db".to_owned()),
-            ..InventoryHost::default()
-        };
-        let found = inventory(&[host], false);
-        assert_eq!(found["muster"]["hosts"], json!(["holder_db"]));
-        assert_eq!(found.get("holder_db"), None);
-    }
-
-    #[test]
-    fn a_script_with_conditions_can_be_asked_for_one_host() {
-        let command = InventoryOptions::augment_args(clap::Command::new("inventory"));
-        let line = ["inventory", "-l", "rack=r1", "--host", "web1"];
-        assert!(command.try_get_matches_from(line).is_ok());
     }
 }

@@ -97,7 +97,8 @@ pub fn check_name(name: &str) -> Result<(), Error> {
     }
 }
 
-fn parse(text: &str) -> Result<Contexts, String> {
+/// Reads the text of `contexts.yaml`.
+pub fn parse(text: &str) -> Result<Contexts, String> {
     let (documents, faults) = read::all(text.as_bytes());
     match (
         faults.first(),
@@ -227,25 +228,5 @@ impl Store {
             "cannot write to {}: {error}; check its owner and free space, or set MUSTER_CONFIG_DIR",
             self.0.display()
         ))
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_file_of_0_3_0_is_read_and_written_without_loss() {
-        let old = "current: 1_000\ncontexts:\n  1_000:\n    endpoints:\n    - https://[::1]:8092\n    token: mst_a-b\n    \
-            user: no\n    expires_at: 2026-12-22T03:14:00Z\n    provider: 'true'\n    device: true\n  '7':\n    \
-            endpoints:\n    - https://a:8092\n    token: t\n    user: null\n    expires_at: null\n";
-        let expected = json!({"current": "1_000", "contexts": {
-            "1_000": {"endpoints": ["https://[::1]:8092"], "token": "mst_a-b", "user": "no",
-                "expires_at": "2026-12-22T03:14:00Z", "provider": "true", "device": true},
-            "7": {"endpoints": ["https://a:8092"], "token": "t", "user": null, "expires_at": null},
-        }});
-        for text in [old, &yaml(&expected)] {
-            assert_eq!(json!(parse(text).unwrap()), expected, "{text}");
-        }
     }
 }

@@ -7,8 +7,8 @@ mod logs;
 pub mod params;
 pub mod run;
 mod skipped;
-mod steps;
-mod wait;
+pub(crate) mod steps;
+pub(crate) mod wait;
 
 use clap::{Args, Subcommand};
 use muster_client::Call;

@@ -62,6 +62,8 @@ mod sets;
 mod status;
 mod support;
 mod terraform;
+#[cfg(feature = "test-support")]
+pub mod test_support;
 mod tokens;
 mod trust;
 mod upgrade;

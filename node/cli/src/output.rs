@@ -1,9 +1,9 @@
 //! Printing answers: tables for people, JSON and YAML for programs.
 
-mod cells;
+pub(crate) mod cells;
 mod sheet;
 pub mod style;
-mod table;
+pub(crate) mod table;
 
 pub use cells::{ago, cell, counted, friendly, plain, shown};
 pub use muster_input::yaml::yaml;

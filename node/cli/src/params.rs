@@ -1,6 +1,6 @@
 //! `muster params`: declarations, and the values of one param in a machine or a profile.
 
-mod given;
+pub(crate) mod given;
 
 use std::path::PathBuf;
 

@@ -13,7 +13,7 @@ use crate::error::Error;
 use crate::output::Printer;
 
 /// The hosts that OpenTofu and Terraform put before `muster/muster`. They only name directories here.
-const HOSTS: [&str; 2] = ["registry.opentofu.org", "registry.terraform.io"];
+pub const HOSTS: [&str; 2] = ["registry.opentofu.org", "registry.terraform.io"];
 
 const VERSION: &str = env!("CARGO_PKG_VERSION");
 
@@ -59,7 +59,7 @@ fn default_dir() -> Result<PathBuf, Error> {
 }
 
 /// It is a copy, because lock files have its checksum: behind a link, an upgrade of the package would change it.
-fn install(program: &Path, mirror: &Path) -> io::Result<()> {
+pub fn install(program: &Path, mirror: &Path) -> io::Result<()> {
     for host in HOSTS {
         let dir = mirror.join(format!("{host}/muster/muster/{VERSION}/{}", platform()));
         fs::create_dir_all(&dir)?;
@@ -72,7 +72,7 @@ fn install(program: &Path, mirror: &Path) -> io::Result<()> {
 }
 
 /// This system in the words of Go.
-fn platform() -> String {
+pub fn platform() -> String {
     let system = match std::env::consts::OS {
         "macos" => "darwin",
         other => other,
@@ -98,7 +98,7 @@ pub fn connect(root: Command, login: &Login) -> Result<Client, String> {
 }
 
 /// A command line with the flags that a login stands for. It is read, and never run.
-fn arguments(login: &Login) -> Vec<String> {
+pub fn arguments(login: &Login) -> Vec<String> {
     let endpoints = login.endpoints.as_ref().map(|all| all.join(","));
     let flags = [
         ("context", &login.context),
@@ -116,40 +116,4 @@ fn arguments(login: &Login) -> Vec<String> {
         }
     }
     words
-}
-
-#[cfg(test)]
-mod tests {
-    use clap::Parser as _;
-
-    use super::*;
-
-    #[test]
-    fn a_second_install_replaces_the_first_for_both_programs() {
-        let dir = tempfile::tempdir().unwrap();
-        let (program, mirror) = (dir.path().join("muster"), dir.path().join("mirror"));
-        for contents in ["old", "new"] {
-            fs::write(&program, contents).unwrap();
-            install(&program, &mirror).unwrap();
-        }
-        for host in HOSTS {
-            let package = mirror.join(format!("{host}/muster/muster/{VERSION}/{}", platform()));
-            let copy = package.join(format!("terraform-provider-muster_v{VERSION}"));
-            assert_eq!(fs::read_to_string(copy).unwrap(), "new");
-            assert_eq!(fs::read_dir(package).unwrap().count(), 1);
-        }
-    }
-
-    #[test]
-    fn the_attributes_of_the_provider_are_flags() {
-        let endpoints = ["https://n1:8092".to_owned(), "https://n2:8092".to_owned()];
-        let login = Login {
-            endpoints: Some(endpoints.to_vec()),
-            password: Some("--a=b".to_owned()),
-            ..Login::default()
-        };
-        let read = crate::Cli::try_parse_from(arguments(&login)).unwrap();
-        assert_eq!(read.connection.endpoint, endpoints);
-        assert_eq!(read.connection.password, login.password);
-    }
 }

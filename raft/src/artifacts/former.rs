@@ -85,21 +85,3 @@ fn save(path: &Path, seen: &BTreeSet<Sha256>) {
         tracing::debug!(%error, "cannot note which files have been artifacts");
     }
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_replaced_artifact_is_known_after_an_upgrade_and_a_restart() {
-        let dir = tempfile::tempdir().unwrap();
-        let [older, old, new, log] = [1, 2, 3, 4].map(|it| Sha256([it; 32]));
-        let held = BTreeSet::from([older, old, new, log]);
-        let former = Former::open(dir.path(), || BTreeSet::from([older]));
-        former.note([old].into_iter(), &held);
-        former.note([new].into_iter(), &held);
-
-        let restarted = Former::open(dir.path(), || held.clone());
-        assert_eq!(*restarted.seen.lock(), BTreeSet::from([older, old, new]));
-    }
-}

@@ -71,14 +71,14 @@ impl Holdings {
     }
 
     /// What a peer holds by its last word; nothing when it has not been heard.
-    fn of(&self, peer: u64) -> Option<Digests> {
+    pub fn of(&self, peer: u64) -> Option<Digests> {
         let peers = self.lock();
         let (_, held) = peers.get(&peer)?.told.as_ref()?;
         Some(Arc::clone(held))
     }
 
     /// Peers whose word is not known yet, with their marks.
-    fn unknown(&self) -> Vec<(u64, u64)> {
+    pub fn unknown(&self) -> Vec<(u64, u64)> {
         let peers = self.lock();
         let unknown = peers.iter().filter(|(_, word)| {
             word.told
@@ -88,7 +88,8 @@ impl Holdings {
         unknown.map(|(peer, word)| (*peer, word.mark)).collect()
     }
 
-    fn learn(&self, peer: u64, mark: u64, held: Digests) {
+    /// Notes which files a peer has at this mark.
+    pub fn learn(&self, peer: u64, mark: u64, held: Digests) {
         if let Some(word) = self.lock().get_mut(&peer) {
             word.told = Some((mark, held));
         }
@@ -96,7 +97,7 @@ impl Holdings {
 }
 
 /// A mark of what is held: equal for equal sets, and hardly ever for others.
-fn mark(held: &BTreeSet<Sha256>) -> u64 {
+pub fn mark(held: &BTreeSet<Sha256>) -> u64 {
     held.iter().fold(held.len() as u64, |sum, sha| {
         let first = sha.0.first_chunk().copied().unwrap_or_default();
         sum.wrapping_add(u64::from_le_bytes(first))
@@ -236,7 +237,7 @@ impl Artifacts {
 #[derive(Clone, Debug, Default)]
 pub struct Placement {
     /// Names of the nodes, with what they hold as far as that is known.
-    nodes: Vec<(String, Option<Digests>)>,
+    pub nodes: Vec<(String, Option<Digests>)>,
 }
 
 impl Placement {
@@ -256,66 +257,5 @@ impl Placement {
             is(held).then_some(name.as_str())
         });
         named.collect()
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn set(numbers: &[u8]) -> BTreeSet<Sha256> {
-        numbers.iter().map(|n| Sha256([*n; 32])).collect()
-    }
-
-    #[test]
-    fn marks_are_equal_for_equal_sets() {
-        let sets: [&[u8]; 5] = [&[], &[0], &[1], &[1, 2], &[3]];
-        for (i, one) in sets.iter().enumerate() {
-            for (j, other) in sets.iter().enumerate() {
-                assert_eq!(
-                    mark(&set(one)) == mark(&set(other)),
-                    i == j,
-                    "{one:?} {other:?}"
-                );
-            }
-        }
-    }
-
-    #[test]
-    fn a_peer_is_asked_until_what_it_said_last_is_known() {
-        let holdings = Holdings::default();
-        assert!(holdings.of(2).is_none() && holdings.unknown().is_empty());
-        let held = Arc::new(set(&[1]));
-        let first = mark(&held);
-        holdings.heard(2, first);
-        assert_eq!(holdings.unknown(), [(2, first)]);
-        holdings.learn(2, first, Arc::clone(&held));
-        holdings.heard(2, first);
-        assert!(holdings.unknown().is_empty());
-        holdings.heard(2, first + 1);
-        assert_eq!(holdings.unknown(), [(2, first + 1)]);
-        assert_eq!(
-            holdings.of(2),
-            Some(held),
-            "its last word counts until then"
-        );
-        holdings.forget(2);
-        assert!(holdings.unknown().is_empty() && holdings.of(2).is_none());
-        holdings.learn(2, first, Arc::default());
-        assert!(holdings.of(2).is_none(), "it left while it was asked");
-    }
-
-    #[test]
-    fn nodes_that_were_not_heard_are_neither_holders_nor_missing() {
-        let placement = Placement {
-            nodes: vec![
-                ("n1".into(), Some(Arc::new(set(&[1])))),
-                ("n2".into(), Some(Arc::default())),
-                ("n3".into(), None),
-            ],
-        };
-        let sha = Sha256([1; 32]);
-        assert_eq!(placement.holders(&sha), ["n1"]);
-        assert_eq!(placement.missing(&sha), ["n2"]);
     }
 }

@@ -48,19 +48,3 @@ impl Drop for Kept {
         }
     }
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn what_is_kept_is_kept_until_nobody_needs_it() {
-        let (keep, sha) = (Keep::default(), Sha256([1; 32]));
-        let (one, other) = (keep.keep(sha), keep.clone().keep(sha));
-        assert!(keep.has(&sha) && !keep.has(&Sha256([2; 32])));
-        drop(one);
-        assert!(keep.has(&sha));
-        drop(other);
-        assert!(!keep.has(&sha));
-    }
-}

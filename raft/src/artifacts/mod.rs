@@ -3,13 +3,13 @@
 //! travel in the same way.
 
 mod fetch;
-mod former;
-mod holdings;
-mod keep;
+pub(crate) mod former;
+pub(crate) mod holdings;
+pub(crate) mod keep;
 mod last_copies;
 mod missing;
 mod pull;
-mod redundancy;
+pub(crate) mod redundancy;
 mod uploads;
 mod writer;
 

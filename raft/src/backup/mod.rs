@@ -3,7 +3,7 @@
 
 mod check;
 mod restore;
-mod seal;
+pub(crate) mod seal;
 
 use std::fs::File;
 use std::io::{self, Write};

@@ -306,28 +306,6 @@ fn note_end(until: Option<Timestamp>) {
 }
 
 /// Whether a certificate has less than a third of its life left, or it is not known when it expires.
-fn is_due(until: Option<Timestamp>, now: Timestamp) -> bool {
+pub fn is_due(until: Option<Timestamp>, now: Timestamp) -> bool {
     until.is_none_or(|until| until.0 < now.0.saturating_add(LIFE / 3))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_certificate_is_renewed_at_two_thirds_of_its_life() {
-        let now = Timestamp(1_800_000_000_000);
-        for (left, due) in [
-            (Some(LIFE), false),
-            (Some(LIFE / 3), false),
-            (Some(LIFE / 3 - 1), true),
-            (Some(0), true),
-            (None, true),
-        ] {
-            let until = left.map(|left| Timestamp(now.0 + left));
-            assert_eq!(is_due(until, now), due, "{left:?}");
-        }
-        // It ended while the node was off.
-        assert!(is_due(Some(Timestamp(0)), now));
-    }
 }

@@ -3,8 +3,8 @@
 //! The node then says what is wrong, hands leadership over, and takes no part in the cluster meanwhile,
 //! so that the others do its work. When the disk works again, the node goes on.
 
-mod room;
-mod stall;
+pub(crate) mod room;
+pub(crate) mod stall;
 
 use std::path::PathBuf;
 use std::sync::Arc;

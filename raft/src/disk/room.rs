@@ -16,10 +16,11 @@ use crate::Error;
 /// start need the rest.
 const LOW: u64 = 48 << 20;
 /// With this much free space, the node goes on.
-const ENOUGH: u64 = 64 << 20;
+pub const ENOUGH: u64 = 64 << 20;
 /// The part of a disk that artifacts cannot use: a quarter of it, within these bounds.
 const SPARED_SHARE: u64 = 4;
-const SPARED_MIN: u64 = 96 << 20;
+/// The lower bound of that part.
+pub const SPARED_MIN: u64 = 96 << 20;
 const SPARED_MAX: u64 = 256 << 20;
 /// What opening a store needs beside the room for what its write-ahead log holds.
 const FOR_START: u64 = 8 << 20;
@@ -43,13 +44,14 @@ impl Default for Room {
 }
 
 /// Octets of the disk that a directory is on.
-struct Octets {
+pub struct Octets {
     all: u64,
     /// For a process that is not root's as well.
-    left: u64,
+    pub left: u64,
 }
 
-fn octets(dir: &Path) -> io::Result<Octets> {
+/// Measures the disk of a directory.
+pub fn octets(dir: &Path) -> io::Result<Octets> {
     let found = statvfs(dir)?;
     let size = found.fragment_size();
     Ok(Octets {
@@ -58,7 +60,8 @@ fn octets(dir: &Path) -> io::Result<Octets> {
     })
 }
 
-fn mebibytes(octets: u64) -> u64 {
+/// Bytes as whole MiB.
+pub fn mebibytes(octets: u64) -> u64 {
     octets >> 20
 }
 
@@ -72,7 +75,8 @@ impl Room {
         Ok(())
     }
 
-    fn note(&self, left: u64) {
+    /// Notes how many bytes are free.
+    pub fn note(&self, left: u64) {
         self.0.send_if_modified(|level| {
             let next = match level {
                 Level::Closed => Level::Closed,
@@ -112,7 +116,7 @@ impl Room {
 }
 
 /// What of a disk of so many octets is not for artifacts.
-fn spared(all: u64) -> u64 {
+pub fn spared(all: u64) -> u64 {
     (all / SPARED_SHARE).clamp(SPARED_MIN, SPARED_MAX)
 }
 
@@ -177,79 +181,4 @@ pub fn check_for_start(dir: &Path) -> Result<(), Error> {
             ),
         ),
     })
-}
-
-#[cfg(test)]
-mod tests {
-    use futures::FutureExt;
-
-    use super::*;
-
-    #[test]
-    fn a_disk_is_full_until_there_is_enough_room_and_not_for_a_moment_less() {
-        let room = Room::default();
-        // Left in MiB, and whether it is taken for full.
-        for (left, full) in [
-            (100, false),
-            (48, false),
-            (47, true),
-            (63, true),
-            (64, false),
-            (60, false),
-        ] {
-            room.note(left << 20);
-            assert_eq!(room.fault().is_some(), full, "{left}");
-            assert_eq!(
-                room.wait().now_or_never(),
-                (!full).then_some(true),
-                "{left}"
-            );
-        }
-    }
-
-    #[tokio::test]
-    async fn who_waits_goes_on_with_room_and_is_told_when_there_will_be_none() {
-        let room = Room::default();
-        room.note(0);
-        assert!(room.fault().unwrap().contains("make room"));
-        let waiting = tokio::spawn({
-            let room = room.clone();
-            async move { room.wait().await }
-        });
-        room.note(ENOUGH);
-        assert!(waiting.await.unwrap());
-        room.note(0);
-        let waiting = tokio::spawn({
-            let room = room.clone();
-            async move { room.wait().await }
-        });
-        room.close();
-        assert!(!waiting.await.unwrap());
-    }
-
-    #[test]
-    fn artifacts_leave_more_to_the_log_than_it_needs_to_go_on() {
-        // Size of the disk in MiB, and what is spared of it.
-        for (all, expected) in [(0, 96), (192, 96), (768, 192), (1024, 256), (1 << 30, 256)] {
-            assert_eq!(mebibytes(spared(all << 20)), expected, "{all}");
-        }
-        const { assert!(SPARED_MIN > ENOUGH) };
-        let dir = tempfile::tempdir().unwrap();
-        let Octets { left, .. } = octets(dir.path()).unwrap();
-        let refused = check_for_artifact(dir.path(), left).unwrap_err();
-        assert_eq!(refused.kind(), io::ErrorKind::StorageFull);
-        assert!(refused.to_string().contains("make room"), "{refused}");
-    }
-
-    #[test]
-    fn a_start_needs_room_for_what_the_stores_write_once_more() {
-        let dir = tempfile::tempdir().unwrap();
-        assert!(check_for_start(dir.path()).is_ok());
-        fs::create_dir(dir.path().join("log")).unwrap();
-        let file = fs::File::create(dir.path().join("log/000007.log")).unwrap();
-        // A hole: no room is taken by it.
-        file.set_len(8 << 40).unwrap();
-        let refused = check_for_start(dir.path()).unwrap_err().to_string();
-        assert!(refused.contains("make room"), "{refused}");
-    }
 }

@@ -62,37 +62,3 @@ impl Pending {
         })
     }
 }
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_write_without_an_end_is_a_fault_and_its_end_mends_it() {
-        let pending = Pending::default();
-        let (begun, wait_begun) = std::sync::mpsc::channel();
-        let (end, wait_end) = std::sync::mpsc::channel::<()>();
-        let writer = std::thread::spawn({
-            let pending = pending.clone();
-            move || {
-                pending.write(|| {
-                    begun.send(()).unwrap();
-                    wait_end.recv().unwrap();
-                });
-            }
-        });
-        wait_begun.recv().unwrap();
-        assert_eq!(pending.fault(), None);
-        for begun in pending.lock().begun.values_mut() {
-            *begun = begun.checked_sub(Duration::from_secs(7)).unwrap();
-        }
-        let said = pending.fault().unwrap();
-        assert!(said.contains("check the disk"), "{said}");
-        // Writes that go well beside it do not hide it.
-        pending.write(|| ());
-        assert!(pending.fault().is_some());
-        end.send(()).unwrap();
-        writer.join().unwrap();
-        assert_eq!(pending.fault(), None);
-    }
-}

@@ -4,7 +4,7 @@
 //! Nothing is written for that. The checks stand in [`HealthMonitor::judge`], the most specific cause first.
 
 mod paths;
-mod progress;
+pub(crate) mod progress;
 mod unreachable;
 
 pub use paths::{BrokenPath, Paths};

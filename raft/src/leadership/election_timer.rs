@@ -14,7 +14,7 @@ use crate::options::Timing;
 use crate::types::Vote;
 
 /// The timer counts ticks, so time in which this node did not run is held against nobody.
-const TICK: Duration = Duration::from_millis(50);
+pub const TICK: Duration = Duration::from_millis(50);
 /// Each voter stands this much later than the one with the next higher id. Within a term the higher id wins, so a later
 /// candidate does not depose an earlier one.
 const STAGGER: Duration = Duration::from_millis(100);
@@ -25,33 +25,43 @@ const ROUND_LEASES_MAX: u32 = 6;
 
 /// What the timer knows of its node at one tick.
 #[derive(Clone, Copy, Debug, Default)]
-struct ElectionSample {
-    vote: Option<Vote>,
-    leading: bool,
-    has_quorum: bool,
+pub struct ElectionSample {
+    /// The last vote of this node.
+    pub vote: Option<Vote>,
+    /// Whether this node is the leader.
+    pub leading: bool,
+    /// Whether it has a leader that a quorum follows.
+    pub has_quorum: bool,
     /// How long ago the leader was heard. At the leader: how long ago a quorum answered.
-    contact_age: Option<Duration>,
-    live_voters: usize,
+    pub contact_age: Option<Duration>,
+    /// How many voters are live.
+    pub live_voters: usize,
     /// The live voters that stand before this node.
-    rank: u32,
-    is_witness: bool,
-    latency: Latency,
+    pub rank: u32,
+    /// Whether this node is a witness.
+    pub is_witness: bool,
+    /// How slow the disks and links are.
+    pub latency: Latency,
 }
 
+/// What a node does after a tick of its timer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum ElectionStep {
+pub enum ElectionStep {
+    /// Do nothing.
     Wait,
     /// Ask for pre-votes.
     Stand,
     /// This node leads, but no quorum answers. Its heartbeats keep the followers that still get them from voting. So it
     /// takes turns between being silent and trying again.
     LeadUnanswered {
+        /// Whether it holds its heartbeats back now.
         is_silent: bool,
     },
 }
 
+/// Decides when a node starts an election.
 #[derive(Default)]
-struct ElectionTimer {
+pub struct ElectionTimer {
     timing: Timing,
     previous: ElectionSample,
     since_vote: Duration,
@@ -62,7 +72,8 @@ struct ElectionTimer {
 }
 
 impl ElectionTimer {
-    fn tick(&mut self, sample: ElectionSample) -> ElectionStep {
+    /// Lets one tick pass.
+    pub fn tick(&mut self, sample: ElectionSample) -> ElectionStep {
         self.advance(sample);
         let lease = Duration::from_millis(self.timing.election);
         let latency = sample.latency;
@@ -171,64 +182,5 @@ fn sample(node: &Node) -> ElectionSample {
         live_voters: live_voters.len(),
         rank: u32::try_from(live_voters.iter().filter(stands_before).count()).unwrap_or(0),
         latency: node.latency(),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    /// The milliseconds until the timer takes this step.
-    fn time_until(timer: &mut ElectionTimer, sample: ElectionSample, step: ElectionStep) -> u128 {
-        let ticks = (0..1000).find(|_| timer.tick(sample) == step);
-        TICK.as_millis() * ticks.unwrap()
-    }
-
-    fn in_term(term: u64) -> ElectionSample {
-        ElectionSample {
-            vote: Some(Vote::new(term, 1)),
-            ..ElectionSample::default()
-        }
-    }
-
-    #[test]
-    fn rounds_grow_until_there_is_a_quorum() {
-        let mut timer = ElectionTimer::default();
-        let rounds =
-            [1, 2, 3, 4].map(|term| time_until(&mut timer, in_term(term), ElectionStep::Stand));
-        assert_eq!(rounds, [900, 900, 1700, 2500]);
-        timer.tick(ElectionSample {
-            has_quorum: true,
-            ..in_term(4)
-        });
-        assert_eq!(time_until(&mut timer, in_term(5), ElectionStep::Stand), 900);
-    }
-
-    #[test]
-    fn a_node_that_was_paused_first_listens_for_its_leader() {
-        let mut timer = ElectionTimer::default();
-        let heard = |secs| ElectionSample {
-            contact_age: Some(Duration::from_secs(secs)),
-            ..in_term(1)
-        };
-        assert!((0..100).all(|_| timer.tick(heard(0)) == ElectionStep::Wait));
-        assert_eq!(time_until(&mut timer, heard(60), ElectionStep::Stand), 850);
-    }
-
-    #[test]
-    fn a_leader_without_answers_is_silent_for_longer_than_its_lease_and_then_tries_again() {
-        let mut timer = ElectionTimer::default();
-        let leader = ElectionSample {
-            leading: true,
-            ..in_term(1)
-        };
-        let turns = [true, false].map(|is_silent| {
-            time_until(
-                &mut timer,
-                leader,
-                ElectionStep::LeadUnanswered { is_silent },
-            )
-        });
-        assert_eq!(turns, [1200, 1150]);
     }
 }

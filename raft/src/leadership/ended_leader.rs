@@ -17,12 +17,13 @@ use crate::node::{Contact, HealthState, Node, View};
 const ELECTION: Duration = Duration::from_secs(1);
 
 /// A node that sees that the leader has ended.
-struct Observer {
+pub struct Observer {
     /// Index of the last entry in its log.
-    last_log: u64,
+    pub last_log: u64,
     /// Whether it must not be elected, because it is about to stop or its network is broken.
-    unfit: bool,
-    is_witness: bool,
+    pub unfit: bool,
+    /// Whether it is a witness.
+    pub is_witness: bool,
 }
 
 /// The leader of this node, if its process has ended.
@@ -98,74 +99,10 @@ fn observers(node: &Node, view: &View, leader: u64) -> BTreeMap<u64, Observer> {
 
 /// Whether it is up to node `me` to stand for election: a majority sees that the leader has ended, and
 /// of them it has the longest log. A witness stands only if no other log is as long.
-fn stands(view: &View, me: u64, observers: &BTreeMap<u64, Observer>) -> bool {
+pub fn stands(view: &View, me: u64, observers: &BTreeMap<u64, Observer>) -> bool {
     let best = observers
         .iter()
         .filter(|(id, observer)| view.is_voter(**id) && !observer.unfit)
         .max_by_key(|(id, observer)| (observer.last_log, !observer.is_witness, Reverse(**id)));
     view.is_quorum(|id| observers.contains_key(&id)) && best.is_some_and(|(id, _)| *id == me)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    const WITNESS: u64 = 0;
-
-    #[test]
-    fn of_a_majority_that_sees_the_end_the_one_with_the_longest_log_stands() {
-        let five: &[&[u64]] = &[&[1, 2, 3, 4, 5]];
-        // Voters, who sees the end with which log, who of them drains, who stands.
-        type Case<'a> = (&'a [&'a [u64]], &'a [(u64, u64)], &'a [u64], Option<u64>);
-        let cases: [Case; 11] = [
-            (&[&[WITNESS, 2, 3]], &[(WITNESS, 7), (2, 7)], &[], Some(2)),
-            (
-                &[&[WITNESS, 2, 3]],
-                &[(WITNESS, 8), (2, 7)],
-                &[],
-                Some(WITNESS),
-            ),
-            (&[&[1, 2, 3]], &[(1, 7), (2, 7)], &[], Some(1)),
-            (&[&[1, 2, 3]], &[(1, 7), (2, 8)], &[], Some(2)),
-            (&[&[1, 2, 3]], &[(2, 8)], &[], None),
-            (five, &[(2, 8), (3, 8)], &[], None),
-            (five, &[(2, 8), (3, 8), (5, 9)], &[], Some(5)),
-            (five, &[(2, 8), (3, 8), (5, 9)], &[5], Some(2)),
-            // A learner is no voter.
-            (&[&[1, 2, 3]], &[(1, 7), (9, 9)], &[], None),
-            (&[&[1, 2, 3]], &[(1, 7), (2, 7), (9, 9)], &[], Some(1)),
-            // Voters are being changed: a majority of both.
-            (&[&[1, 2, 3], &[3, 4, 5]], &[(1, 7), (2, 7)], &[], None),
-        ];
-        for (voters, logs, draining, expected) in cases {
-            let view = View {
-                voters: voters
-                    .iter()
-                    .map(|voters| voters.iter().copied().collect())
-                    .collect(),
-                ..View::default()
-            };
-            let seen = || {
-                let observer = |(id, last_log): &(u64, u64)| {
-                    let unfit = draining.contains(id);
-                    let last_log = *last_log;
-                    (
-                        *id,
-                        Observer {
-                            last_log,
-                            unfit,
-                            is_witness: *id == WITNESS,
-                        },
-                    )
-                };
-                logs.iter().map(observer).collect()
-            };
-            let standing: Vec<u64> = logs
-                .iter()
-                .map(|(id, _)| *id)
-                .filter(|id| stands(&view, *id, &seen()))
-                .collect();
-            assert_eq!(standing, Vec::from_iter(expected), "{voters:?} {logs:?}");
-        }
-    }
 }

@@ -1,8 +1,8 @@
 //! Handing leadership over, and taking it over from a leader that has ended.
 
 mod disk_fault;
-mod election_timer;
-mod ended_leader;
+pub(crate) mod election_timer;
+pub(crate) mod ended_leader;
 mod step_down;
 mod witness;
 

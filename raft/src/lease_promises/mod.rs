@@ -7,9 +7,9 @@
 //! bound again. A node does not know what it promised before it was started, and assumes the worst. See
 //! ADR 18.
 
-mod record;
+pub(crate) mod record;
 mod unblock;
-mod vouch;
+pub(crate) mod vouch;
 
 pub use vouch::{Hold, Keeper, Vouch, VouchedByAll};
 

@@ -12,7 +12,7 @@ use super::vouch::{Vouch, before};
 
 /// Addresses that a node names at most. If it has promised more, it does not vouch for addresses that were
 /// returned after them.
-const PROMISED_MAX: usize = 1024;
+pub const PROMISED_MAX: usize = 1024;
 
 /// A lease that was confirmed. Times are those of the boot clock, in milliseconds, which neither
 /// stands still nor is corrected.
@@ -25,7 +25,9 @@ struct Promise {
 /// The present: the cluster's time, and this node's boot clock.
 #[derive(Clone, Copy, Debug)]
 pub struct Moment {
+    /// The cluster's time.
     pub time: Timestamp,
+    /// Milliseconds by the boot clock.
     pub boot: u64,
 }
 
@@ -120,6 +122,13 @@ impl Promises {
         self.given.lock()
     }
 
+    /// How many promises are in memory, and how many places in their order.
+    #[cfg(feature = "test-support")]
+    pub fn remembered(&self) -> (usize, usize) {
+        let given = self.given();
+        (given.promises.len(), given.order.len())
+    }
+
     /// A client is told that it has `lease` for `secs` more. To be noted in the same read of the state
     /// that said so.
     pub fn give(&self, lease: &Lease, secs: u32, boot: u64) {
@@ -175,6 +184,3 @@ impl Promises {
         }
     }
 }
-
-#[cfg(test)]
-mod tests;

@@ -13,7 +13,7 @@ use super::Membership;
 use crate::node::View;
 
 /// A learner that one leader has not heard of for as long as this is removed.
-const PATIENCE: Duration = Duration::from_secs(72 * 3600);
+pub const PATIENCE: Duration = Duration::from_secs(72 * 3600);
 
 /// Since when this leader has not heard from which learners. A new leader starts counting again.
 #[derive(Default)]
@@ -21,7 +21,7 @@ pub struct Silent(BTreeMap<u64, Instant>);
 
 impl Silent {
     /// Notes which learners are silent now, and returns those that have been silent for too long.
-    fn look(&mut self, now: Instant, silent: impl Iterator<Item = u64>) -> Vec<u64> {
+    pub fn look(&mut self, now: Instant, silent: impl Iterator<Item = u64>) -> Vec<u64> {
         let mut since = BTreeMap::new();
         for node in silent {
             since.insert(node, self.0.get(&node).copied().unwrap_or(now));
@@ -55,25 +55,5 @@ pub async fn remove(membership: &Membership, view: &View, silent: &mut Silent) {
                 tracing::debug!(node = learner, %error, "cannot remove a lost learner yet")
             }
         }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn only_who_is_silent_throughout_is_lost() {
-        let mut silent = Silent::default();
-        let start = Instant::now();
-        let mut look = |share: f64, nodes: &[u64]| {
-            silent.look(start + PATIENCE.mul_f64(share), nodes.iter().copied())
-        };
-        assert!(look(0.0, &[7, 8, 9]).is_empty());
-        // 8 is heard of in between.
-        assert!(look(0.5, &[7, 9]).is_empty());
-        assert!(look(0.9, &[7, 8, 9]).is_empty());
-        assert_eq!(look(1.0, &[7, 8, 9]), [7, 9]);
-        assert_eq!(look(1.9, &[8]), [8]);
     }
 }

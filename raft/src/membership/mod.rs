@@ -6,10 +6,10 @@
 
 mod admission;
 mod announce;
-mod lost_learners;
+pub(crate) mod lost_learners;
 mod moved_peers;
-mod replace;
-mod voters;
+pub(crate) mod replace;
+pub(crate) mod voters;
 
 pub use announce::announce;
 pub use moved_peers::{learn_addresses, search_moved_peers};

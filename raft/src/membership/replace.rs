@@ -22,20 +22,25 @@ const LOOK: Duration = Duration::from_millis(50);
 
 /// What the leader sees of a node.
 #[derive(Clone, Debug)]
-struct Seen {
+pub struct Seen {
     /// As people call it.
-    name: String,
-    id: u64,
+    pub name: String,
+    /// Its node id.
+    pub id: u64,
     /// Whether the state has it.
-    member: bool,
+    pub member: bool,
     /// Whether Raft's membership has it.
-    present: bool,
-    votes: bool,
-    health: Health,
+    pub present: bool,
+    /// Whether it is a voter.
+    pub votes: bool,
+    /// Whether it answers.
+    pub health: Health,
 }
 
+/// Whether the leader hears from a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Health {
+pub enum Health {
+    /// The leader hears from it.
     Live,
     /// The leader has heard of it, but does not any more.
     Silent,
@@ -45,16 +50,19 @@ enum Health {
 
 /// What is to be done next.
 #[derive(Debug, PartialEq, Eq)]
-enum Step {
+pub enum Step {
+    /// Stop, for this reason.
     Refuse(String),
     /// Until the new node votes, or the dead one is out of Raft's membership.
     Wait,
+    /// Remove the dead node.
     Remove,
+    /// The new node votes, and the dead one is gone.
     Done,
 }
 
 /// The one next step towards `new` in the place of `dead`.
-fn next_step(dead: &Seen, new: &Seen) -> Step {
+pub fn next_step(dead: &Seen, new: &Seen) -> Step {
     let (was, is) = (&dead.name, &new.name);
     if dead.id == new.id {
         return Step::Refuse("a node cannot replace itself".into());
@@ -189,92 +197,5 @@ impl Membership {
              again, with a longer --timeout to wait",
             view.last_log.saturating_sub(matched)
         ))
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn seen(id: u64) -> Seen {
-        Seen {
-            name: format!("n{id}"),
-            id,
-            member: true,
-            present: true,
-            votes: true,
-            health: Health::Live,
-        }
-    }
-
-    #[test]
-    fn the_new_node_votes_before_the_dead_one_goes() {
-        let new = seen(900);
-        let dead = Seen {
-            health: Health::Silent,
-            ..seen(3)
-        };
-        let learner = Seen {
-            votes: false,
-            ..new.clone()
-        };
-        let struck = Seen {
-            member: false,
-            ..dead.clone()
-        };
-        let gone = Seen {
-            present: false,
-            votes: false,
-            ..struck.clone()
-        };
-        let unheard = |seen: &Seen| Seen {
-            health: Health::Unheard,
-            ..seen.clone()
-        };
-        for (dead, new, expected) in [
-            (&dead, &learner, Step::Wait),
-            (&dead, &unheard(&learner), Step::Wait),
-            (&dead, &unheard(&new), Step::Wait),
-            // Dead for longer than the leader runs.
-            (&unheard(&dead), &new, Step::Remove),
-            (&dead, &new, Step::Remove),
-            // The leader died after it had removed the dead node from the state.
-            (&struck, &new, Step::Wait),
-            (&gone, &learner, Step::Wait),
-            (&gone, &new, Step::Done),
-        ] {
-            assert_eq!(next_step(dead, new), expected, "{dead:?} by {new:?}");
-        }
-    }
-
-    #[test]
-    fn what_would_harm_is_refused_with_what_to_do_instead() {
-        let dead = Seen {
-            health: Health::Silent,
-            ..seen(3)
-        };
-        let new = seen(900);
-        let with = |change: fn(&mut Seen)| {
-            let mut new = new.clone();
-            change(&mut new);
-            new
-        };
-        for (dead, new, words) in [
-            (&seen(3), &new, "muster cluster drain n3"),
-            (&dead, &dead, "itself"),
-            (
-                &dead,
-                &with(|new| new.health = Health::Silent),
-                "is not live",
-            ),
-            (&dead, &with(|new| new.member = false), "join-token"),
-            (&dead, &seen(1), "muster cluster remove n3"),
-        ] {
-            let step = next_step(dead, new);
-            assert!(
-                matches!(&step, Step::Refuse(why) if why.contains(words)),
-                "{step:?} without {words}"
-            );
-        }
     }
 }

@@ -14,7 +14,7 @@ use crate::types::Address;
 const LOOK: Duration = Duration::from_millis(200);
 
 /// The one next step towards a membership in which every member votes.
-fn next_step(
+pub fn next_step(
     view: &View,
     members: &BTreeMap<u64, Address>,
     me: u64,
@@ -128,7 +128,3 @@ pub async fn follow_state(membership: Arc<Membership>) {
         }
     }
 }
-
-#[cfg(test)]
-#[allow(clippy::unwrap_used)]
-mod tests;

@@ -7,7 +7,7 @@ mod health;
 mod measurements;
 mod peer_status;
 mod quorum;
-mod view;
+pub(crate) mod view;
 
 pub use candidacy::Abstentions;
 pub use health::{Health, HealthState};

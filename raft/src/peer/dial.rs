@@ -22,11 +22,11 @@ use crate::Error;
 use crate::tls::{ANY_PEER, Dialler, PeerCertificate, cluster_in};
 
 /// Between two attempts at a peer that does not answer.
-const PAUSE: Duration = Duration::from_millis(300);
+pub const PAUSE: Duration = Duration::from_millis(300);
 
 /// A dying process closes its sockets one by one. Until the listener is closed, new connections are reset instead of
 /// refused, which proves nothing. So such a dial is repeated this often, and this far apart.
-const RESET_RETRIES: u32 = 10;
+pub const RESET_RETRIES: u32 = 10;
 const RESET_PAUSE: Duration = Duration::from_millis(5);
 
 /// Why a peer could not be dialled.
@@ -44,6 +44,7 @@ pub enum DialFailure {
     RefoundedCluster(Uuid),
     /// A node with a certificate from another CA answered.
     ForeignCluster,
+    /// Any other error.
     Other,
 }
 
@@ -133,7 +134,7 @@ impl Gate {
     }
 
     /// Dials, unless the last attempt has only just failed.
-    async fn pass<T, F>(&self, dial: impl Fn() -> F) -> io::Result<T>
+    pub async fn pass<T, F>(&self, dial: impl Fn() -> F) -> io::Result<T>
     where
         F: Future<Output = io::Result<T>>,
     {
@@ -262,43 +263,4 @@ pub async fn join_channel(address: &str, tls: ClientConfig) -> Result<Channel, E
             doing: format!("cannot reach {address}"),
             source: io::Error::other(crate::peer::root_cause(&error)),
         })
-}
-
-#[cfg(test)]
-mod tests {
-    use std::cell::Cell;
-
-    use super::*;
-
-    /// Dials a peer that resets so many connections and refuses the rest. Returns the number of attempts.
-    async fn dial_dying_peer(gate: &Gate, resets: u32) -> u32 {
-        let attempts = Cell::new(0);
-        let dial = || {
-            let is_listening = attempts.replace(attempts.get() + 1) < resets;
-            let kind = if is_listening {
-                io::ErrorKind::ConnectionReset
-            } else {
-                io::ErrorKind::ConnectionRefused
-            };
-            std::future::ready(Err::<(), _>(io::Error::from(kind)))
-        };
-        assert!(gate.pass(dial).await.is_err());
-        attempts.get()
-    }
-
-    #[tokio::test(start_paused = true)]
-    async fn a_dying_peer_is_dialled_until_its_host_refuses() {
-        let gate = Gate::default();
-        assert_eq!(dial_dying_peer(&gate, 3).await, 4);
-        assert_eq!(gate.failure(), Some(DialFailure::Refused));
-    }
-
-    #[tokio::test(start_paused = true)]
-    async fn resets_prove_no_death_and_are_retried_only_once() {
-        let gate = Gate::default();
-        assert_eq!(dial_dying_peer(&gate, u32::MAX).await, RESET_RETRIES + 1);
-        assert_eq!(gate.failure(), Some(DialFailure::Reset));
-        tokio::time::sleep(PAUSE).await;
-        assert_eq!(dial_dying_peer(&gate, u32::MAX).await, 1);
-    }
 }

@@ -1,12 +1,12 @@
 //! The links to peers: gRPC over mutual TLS. The other end of a link is in [`crate::peer_server`].
 
 mod breakable;
-mod commits;
-mod dial;
+pub(crate) mod commits;
+pub(crate) mod dial;
 mod link;
 mod moved;
 mod network;
-mod refusal;
+pub(crate) mod refusal;
 
 pub use breakable::Breakable;
 #[cfg(feature = "test-support")]

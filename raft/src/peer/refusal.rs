@@ -17,7 +17,9 @@ const COPY: &str = "another host serves as this node, at ";
 /// Why a peer refuses a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum PeerRefusal {
+    /// The node was removed from the cluster.
     Removed,
+    /// Another host already serves as this node.
     Copy,
 }
 
@@ -60,40 +62,12 @@ impl PeerRefusal {
         }
     }
 
-    fn status(self, message: String) -> Status {
+    /// The gRPC status of this refusal, with this message.
+    pub fn status(self, message: String) -> Status {
         let mut status = Status::permission_denied(message);
         status
             .metadata_mut()
             .insert(HEADER, MetadataValue::from_static(self.word()));
         status
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn refusals_are_understood_between_this_version_and_0_5_0() {
-        let member = "10.77.0.1:1".parse().unwrap();
-        for (refusal, sent, released) in [
-            (
-                PeerRefusal::Removed,
-                PeerRefusal::removed(),
-                "this node was removed from the cluster",
-            ),
-            (
-                PeerRefusal::Copy,
-                PeerRefusal::copy_of(member),
-                "another host serves as this node, at 10.77.0.1:1",
-            ),
-        ] {
-            assert_eq!(sent.message(), released);
-            let reworded = refusal.status("other words".to_owned());
-            for status in [sent, reworded, Status::permission_denied(released)] {
-                assert_eq!(PeerRefusal::of(&status), Some(refusal), "{status}");
-            }
-            assert_eq!(PeerRefusal::of(&Status::unavailable(released)), None);
-        }
     }
 }

@@ -29,9 +29,9 @@ use crate::tls::PeerCertificate;
 use crate::wire::proto::peer_server::PeerServer;
 
 /// Handshakes at a time. Further connections are closed at once.
-const HANDSHAKES_MAX: usize = 64;
+pub const HANDSHAKES_MAX: usize = 64;
 /// Further handshakes, only from members' addresses, so that strangers cannot keep members out.
-const MEMBER_HANDSHAKES_MAX: usize = 32;
+pub const MEMBER_HANDSHAKES_MAX: usize = 32;
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_millis(1500);
 /// Connections without a certificate at a time, and how long each may last.
 const JOINERS_MAX: usize = 32;
@@ -147,20 +147,22 @@ impl tower::Service<http::Request<Body>> for PeerAcceptor {
 }
 
 /// Places for connections that are in their TLS handshake. Without a place, a connection is closed.
-struct Places {
+pub struct Places {
     anyone: Arc<Semaphore>,
     members: Arc<Semaphore>,
 }
 
 impl Places {
-    fn new() -> Self {
+    /// All places are free.
+    pub fn new() -> Self {
         Self {
             anyone: Arc::new(Semaphore::new(HANDSHAKES_MAX)),
             members: Arc::new(Semaphore::new(MEMBER_HANDSHAKES_MAX)),
         }
     }
 
-    fn take(&self, is_member: impl FnOnce() -> bool) -> Option<OwnedSemaphorePermit> {
+    /// A place for a handshake. Members have further ones of their own.
+    pub fn take(&self, is_member: impl FnOnce() -> bool) -> Option<OwnedSemaphorePermit> {
         if let Ok(permit) = Arc::clone(&self.anyone).try_acquire_owned() {
             return Some(permit);
         }
@@ -262,25 +264,5 @@ pub async fn serve(
             tracing::error!(%error, "the peer link stopped");
         },
         () = accept(listener, service, tls, sender, stop.clone()) => {}
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn strangers_that_say_nothing_do_not_keep_members_out() {
-        let places = Places::new();
-        let strangers: Vec<_> = std::iter::repeat_with(|| places.take(|| false))
-            .take_while(Option::is_some)
-            .collect();
-        assert_eq!(strangers.len(), HANDSHAKES_MAX);
-        let members: Vec<_> = std::iter::repeat_with(|| places.take(|| true))
-            .take_while(Option::is_some)
-            .collect();
-        assert_eq!(members.len(), MEMBER_HANDSHAKES_MAX);
-        drop(strangers);
-        assert!(places.take(|| false).is_some());
     }
 }

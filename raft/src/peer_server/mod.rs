@@ -1,7 +1,7 @@
 //! The listening end of the links between nodes: who may connect, who may call what, and which part
 //! of the node answers.
 
-mod listen;
+pub(crate) mod listen;
 mod service;
 
 pub use listen::serve;

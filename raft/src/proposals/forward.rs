@@ -115,7 +115,8 @@ async fn leader_lost(node: &Node, leader: u64) {
     tokio::time::sleep(Duration::from_millis(100) + node.latency().round_trip).await;
 }
 
-fn certainly_not_done(status: &Status) -> bool {
+/// Whether this error proves that the leader has not taken the proposal.
+pub fn certainly_not_done(status: &Status) -> bool {
     let mut cause: Option<&(dyn std::error::Error + 'static)> = std::error::Error::source(status);
     while let Some(error) = cause {
         if error.is::<tonic::ConnectError>() {
@@ -207,19 +208,5 @@ fn encode_result(result: Result<Outcome, Why>) -> proto::Proposed {
     };
     proto::Proposed {
         result: Some(result),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn who_lacks_the_leader_is_told_apart_from_who_was_refused() {
-        assert!(certainly_not_done(&Status::failed_precondition("")));
-        assert!(certainly_not_done(&Status::permission_denied("")));
-        // A full window or a size limit may be met after the proposal was taken.
-        assert!(!certainly_not_done(&Status::resource_exhausted("")));
-        assert!(!certainly_not_done(&Status::unavailable("")));
     }
 }

@@ -5,12 +5,12 @@
 //! are on their way.
 
 mod author;
-mod batch;
+pub(crate) mod batch;
 mod entries;
-mod forward;
+pub(crate) mod forward;
 mod open_calls;
 mod propose;
-mod ticket;
+pub(crate) mod ticket;
 mod window;
 
 pub use author::Author;

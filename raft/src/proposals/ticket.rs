@@ -32,14 +32,17 @@ pub struct FailedProposal {
 
 /// A waiting proposal.
 pub struct Ticket {
+    /// What the caller has asked for.
     pub proposal: Proposal,
     /// Octets of the proposal, encoded.
     pub bytes: usize,
+    /// Where the caller waits for the outcome.
     pub reply: oneshot::Sender<Result<Outcome, FailedProposal>>,
     since: Instant,
 }
 
 impl Ticket {
+    /// A ticket, and the receiver of its outcome.
     pub fn new(
         proposal: Proposal,
         bytes: usize,
@@ -60,6 +63,7 @@ impl Ticket {
         self.reply.is_closed() || self.since.elapsed() > DEADLINE
     }
 
+    /// Returns the proposal to its caller, with the reason why it failed.
     pub fn give_back(self, why: Why) {
         // The caller may have given up.
         let _ = self.reply.send(Err(FailedProposal {
@@ -126,28 +130,4 @@ pub fn encode(at: Timestamp, tickets: &mut [Ticket]) -> Result<Bytes, schema::Co
         ticket.proposal = proposal;
     }
     bytes.map(Bytes::from)
-}
-
-#[cfg(test)]
-#[allow(clippy::unwrap_used)]
-mod tests {
-    use muster_storage::{Actor, RequestId};
-    use uuid::Uuid;
-
-    use super::*;
-
-    #[test]
-    fn octets_are_those_of_the_encoding() {
-        let proposal = Proposal {
-            request: RequestId(Uuid::nil()),
-            actor: Actor("test".into()),
-            origin: None,
-            if_match: None,
-            overridden: Vec::new(),
-            remember: None,
-            command: Command::RevokeJoinTokens,
-        };
-        let encoded = rmp_serde::to_vec_named(&proposal).unwrap();
-        assert_eq!(octets(&proposal).unwrap(), encoded.len());
-    }
 }

@@ -7,9 +7,9 @@ use muster_storage::state::Digest;
 use parking_lot::{Mutex, MutexGuard};
 
 /// Digests are kept at every entry whose index is a multiple of this.
-const EVERY: u64 = 512;
+pub const EVERY: u64 = 512;
 /// So many digests are kept, for peers that are behind.
-const KEPT: usize = 64;
+pub const KEPT: usize = 64;
 
 /// The digests that this node's state had at agreed entries.
 #[derive(Default)]
@@ -40,21 +40,5 @@ impl Marks {
     /// The state was replaced by another one.
     pub fn clear(&self) {
         self.lock().clear();
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn agreed_entries_are_kept_and_bounded() {
-        let marks = Marks::default();
-        for index in 0..EVERY * (KEPT as u64 + 10) {
-            marks.applied(index, || Digest([7; 16]));
-        }
-        let kept = marks.lock();
-        assert_eq!(kept.len(), KEPT);
-        assert!(kept.keys().all(|index| index % EVERY == 0));
     }
 }

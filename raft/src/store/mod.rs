@@ -4,12 +4,12 @@ mod check;
 mod end;
 mod inspect;
 mod log;
-mod marks;
+pub(crate) mod marks;
 mod memory;
 mod open;
 mod roster;
 mod shared;
-mod snapshot;
+pub(crate) mod snapshot;
 mod state_machine;
 mod sync;
 

@@ -19,7 +19,7 @@ use crate::wire::proto;
 /// The layout of a snapshot that this binary writes and reads.
 const FORMAT: u32 = 1;
 /// Stored beside the directory of files, so that the directory holds nothing but the checkpoint.
-const MANIFEST: &str = "manifest";
+pub const MANIFEST: &str = "manifest";
 const FILES: &str = "files";
 /// What the names of finished snapshots begin with.
 const FINISHED: &str = "snapshot-";
@@ -254,7 +254,7 @@ fn check_digest(found: Digest, manifest: &proto::SnapshotManifest) -> io::Result
 }
 
 /// What is in a directory; nothing when there is none.
-fn list(dir: &Path) -> io::Result<Vec<PathBuf>> {
+pub fn list(dir: &Path) -> io::Result<Vec<PathBuf>> {
     match fs::read_dir(dir) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(Vec::new()),
         entries => entries?.map(|entry| Ok(entry?.path())).collect(),
@@ -297,7 +297,8 @@ impl Drop for Snapshot {
     }
 }
 
-fn describe(dir: &Path) -> io::Result<Vec<proto::SnapshotFile>> {
+/// The name, size and checksum of each file in a directory.
+pub fn describe(dir: &Path) -> io::Result<Vec<proto::SnapshotFile>> {
     let mut files = Vec::new();
     for entry in fs::read_dir(dir)? {
         let entry = entry?;
@@ -435,7 +436,3 @@ impl Receiver {
         Ok(self.snapshot)
     }
 }
-
-#[cfg(test)]
-#[allow(clippy::unwrap_used)]
-mod tests;

@@ -4,6 +4,7 @@
 
 mod defects;
 mod host;
+pub mod internals;
 mod wire;
 
 pub use defects::Defect;

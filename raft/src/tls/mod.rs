@@ -1,14 +1,14 @@
 //! Transport security: mutual TLS 1.3 between peers, the API's server side, and the joiner's first
 //! call, which trusts by the hash in its token.
 
-mod authority;
+pub(crate) mod authority;
 mod config;
 mod holder;
-mod key_succession;
+pub(crate) mod key_succession;
 mod peer_trust;
-mod recovery_proof;
+pub(crate) mod recovery_proof;
 mod sealers;
-mod token;
+pub(crate) mod token;
 
 pub use authority::{
     ANY_PEER, Authority, Certificate, LIFE, Names, NodeKey, Request, Sealer, cluster_in,

@@ -15,7 +15,9 @@ use crate::wire::proto::RecoveryProof;
 /// That a member of a cluster was recovered.
 #[derive(Clone, Copy, Debug)]
 pub struct RecoveryClaim {
+    /// The id of the cluster.
     pub cluster: Uuid,
+    /// The node id of the member.
     pub member: u64,
 }
 
@@ -56,36 +58,5 @@ impl RecoveryClaim {
         };
         is_signed(&certificate, &certificate, &claim)
             && (key == recorded_key || leads(&succession, &member, key, recorded_key))
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn only_the_key_of_the_member_proves_its_recovery() {
-        let claim = RecoveryClaim {
-            cluster: Uuid::from_u128(1),
-            member: 7,
-        };
-        let [earlier, present, foreign] = [(); 3].map(|()| NodeKey::generate().unwrap());
-        let name = peer_name(claim.cluster, claim.member);
-        let succession = KeySuccession::default()
-            .extend(&name, &earlier, &present)
-            .unwrap();
-        let proof = claim.sign(&present, &succession).unwrap();
-        assert!(claim.is_proved_by(&proof, present.hash().0));
-        assert!(claim.is_proved_by(&proof, earlier.hash().0));
-        assert!(!RecoveryClaim { member: 8, ..claim }.is_proved_by(&proof, present.hash().0));
-
-        let forged = claim.sign(&foreign, &succession).unwrap();
-        assert!(!claim.is_proved_by(&forged, earlier.hash().0));
-        // The member shows this self-signed certificate in every handshake.
-        let public = RecoveryProof {
-            certificate: proof.succession[1].clone(),
-            succession: Vec::new(),
-        };
-        assert!(!claim.is_proved_by(&public, earlier.hash().0));
     }
 }

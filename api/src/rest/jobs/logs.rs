@@ -190,7 +190,7 @@ async fn live(app: &App, start: Revision, offset: u64) -> Piece {
 }
 
 /// How many bytes can be shown without cutting a character, a line end or an escape code in two.
-fn whole_part(bytes: &[u8], can_wait: bool) -> usize {
+pub fn whole_part(bytes: &[u8], can_wait: bool) -> usize {
     const CODE_MAX: usize = 16;
     let text = std::str::from_utf8(
         bytes
@@ -221,22 +221,7 @@ fn whole_part(bytes: &[u8], can_wait: bool) -> usize {
 }
 
 /// A text that does nothing to a terminal.
-fn plain(bytes: &[u8]) -> String {
+pub fn plain(bytes: &[u8]) -> String {
     let text = String::from_utf8_lossy(bytes).replace("\r\n", "\n");
     String::from_utf8_lossy(&Reader::Log.text(text.as_bytes())).replace('\r', "\n")
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_log_in_pieces_reads_as_the_whole_one() {
-        let log = "\x1b[1;32mgrün\x1b[0m\r\n10%\r20%\x07 \u{9b}€\n".as_bytes();
-        assert_eq!(plain(log), "grün\n10%\n20% €\n");
-        for cut in 0..log.len() {
-            let (first, rest) = log.split_at(whole_part(&log[..cut], true));
-            assert_eq!(plain(first) + &plain(rest), plain(log), "{cut}");
-        }
-    }
 }

@@ -19,7 +19,7 @@ use parking_lot::Mutex;
 use tokio::time::{Instant, Sleep, sleep, timeout};
 
 /// At least this many bytes of a body must arrive in this time.
-const PACE: (u64, Duration) = (64 << 10, Duration::from_secs(60));
+pub const PACE: (u64, Duration) = (64 << 10, Duration::from_secs(60));
 
 /// The rest of a refused body is still taken, up to this size and for this long. If the connection were closed while
 /// the client sends, it would get an error in place of the refusal. So does curl 7.88 if a stream of HTTP/2 is reset.
@@ -140,72 +140,5 @@ impl HttpBody for Paced {
 
     fn size_hint(&self) -> SizeHint {
         self.body.size_hint()
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    #![allow(clippy::unwrap_used)]
-
-    use std::io;
-
-    use axum::Router;
-    use axum::middleware;
-    use axum::routing::post;
-    use futures::{StreamExt as _, stream};
-    use tower::ServiceExt as _;
-
-    use super::*;
-
-    async fn length(body: Body) -> Response {
-        match axum::body::to_bytes(body, usize::MAX).await {
-            Ok(bytes) => bytes.len().to_string().into_response(),
-            Err(error) => Problem::new(Code::Malformed, error.to_string()).into_response(),
-        }
-    }
-
-    /// A body that comes in pieces of so many octets, with a pause before each.
-    fn dripping(piece: usize, pause: Duration, count: usize) -> Body {
-        let pieces = stream::iter(0..count).then(move |_| async move {
-            sleep(pause).await;
-            Ok::<_, io::Error>(vec![0; piece])
-        });
-        Body::from_stream(pieces)
-    }
-
-    async fn answer(body: Body) -> Response {
-        let router = Router::new()
-            .route("/", post(length))
-            .layer(middleware::from_fn(keep));
-        let request = Request::post("/").body(body).unwrap();
-        router.oneshot(request).await.unwrap()
-    }
-
-    #[tokio::test(start_paused = true)]
-    async fn a_body_may_be_slow_but_has_to_keep_coming() {
-        let seconds = Duration::from_secs;
-        // Half a body, and then nothing; or hardly anything.
-        let half = stream::iter([Ok::<_, io::Error>("half")]).chain(stream::pending());
-        for stopping in [Body::from_stream(half), dripping(1, seconds(10), 1000)] {
-            let begun = Instant::now();
-            assert_eq!(answer(stopping).await.status(), 408);
-            assert_eq!(begun.elapsed().as_secs(), PACE.1.as_secs());
-        }
-        // An hour on a slow link.
-        let slow = answer(dripping(64 << 10, seconds(50), 72)).await;
-        assert_eq!(slow.status(), 200);
-    }
-
-    #[tokio::test]
-    async fn the_rest_of_a_refused_body_is_taken() {
-        for version in [Version::HTTP_11, Version::HTTP_2] {
-            let (taken, was_taken) = tokio::sync::oneshot::channel();
-            let piece = stream::once(async move { taken.send(()).map(|()| "all") });
-            let body = Body::from_stream(piece.map_err(|()| io::Error::other("too late")));
-            let router = Router::new().layer(middleware::from_fn(keep));
-            let request = Request::post("/").version(version).body(body).unwrap();
-            assert_eq!(router.oneshot(request).await.unwrap().status(), 404);
-            assert_eq!(was_taken.await, Ok(()), "{version:?}");
-        }
     }
 }

@@ -50,7 +50,8 @@ pub fn etag(app: &App, revision: Revision, said: &Value, body: &Value) -> String
     }
 }
 
-fn tag(revision: Revision, said: &Value, body: &Value) -> String {
+/// The ETag of an answer.
+pub fn tag(revision: Revision, said: &Value, body: &Value) -> String {
     let of_said = digest(said);
     let of_body = match body == said {
         true => of_said.clone(),
@@ -59,21 +60,22 @@ fn tag(revision: Revision, said: &Value, body: &Value) -> String {
     format!("\"{revision}-{of_said}-{of_body}\"")
 }
 
-fn digest(value: &Value) -> String {
+/// The digest of a value in an ETag.
+pub fn digest(value: &Value) -> String {
     let digest: [u8; 32] = sha2::Sha256::digest(value.to_string()).into();
     hex::encode(digest.first_chunk::<DIGEST>().copied().unwrap_or_default())
 }
 
 /// The parts of one of our tags that matter for a write.
 #[derive(Debug, PartialEq, Eq)]
-struct Tag {
+pub struct Tag {
     revision: Revision,
     said: Option<String>,
 }
 
 impl Tag {
     /// `None` for weak tags, and for tags that are not ours.
-    fn parse(tag: &str) -> Option<Self> {
+    pub fn parse(tag: &str) -> Option<Self> {
         let tag = tag.trim();
         let bare = tag.strip_prefix('"').and_then(|tag| tag.strip_suffix('"'));
         let mut parts = bare.unwrap_or(tag).split('-');
@@ -83,19 +85,21 @@ impl Tag {
         })
     }
 
-    fn holds(&self, now: &Now) -> bool {
+    /// Whether the object still is as this tag says.
+    pub fn holds(&self, now: &Now) -> bool {
         let said = self.said.as_ref().zip(now.said.as_ref());
         self.revision == now.revision && said.is_none_or(|(then, now)| then == now)
     }
 }
 
 /// The current state of the object in the path.
-struct Now {
-    revision: Revision,
+pub struct Now {
+    /// The revision of its record.
+    pub revision: Revision,
     /// Digest of the object as the cluster knows it. `None` if it has only its record.
-    said: Option<String>,
+    pub said: Option<String>,
     /// A command that fails if the object changes in a way that does not change its record.
-    guard: Option<Command>,
+    pub guard: Option<Command>,
 }
 
 impl Now {
@@ -390,33 +394,4 @@ pub fn is_same(
         )
     });
     *stored == sent || reads_secrets && digests.are_same(stored, &sent)
-}
-
-#[cfg(test)]
-mod tests {
-    use serde_json::json;
-
-    use super::*;
-
-    #[test]
-    fn a_tag_is_a_condition_on_what_the_cluster_says() {
-        let (said, body) = (json!({"a": 1}), json!({"a": 1, "b": 2}));
-        let now = |revision, said: &Value| Now {
-            revision: Revision(revision),
-            said: Some(digest(said)),
-            guard: None,
-        };
-        let tag = Tag::parse(&tag(Revision(7), &said, &body));
-        let holds = |now: Now| tag.as_ref().is_some_and(|tag| tag.holds(&now));
-        assert!(holds(now(7, &said)));
-        assert!(!holds(now(8, &said)));
-        assert!(!holds(now(7, &body)));
-        // The form of 0.2.0: only the revision of the record.
-        for text in ["\"7\"", "7", " \"7\" "] {
-            assert!(Tag::parse(text).is_some_and(|tag| tag.holds(&now(7, &body))));
-        }
-        for text in ["W/\"7\"", "\"x\"", "", "\"-1\""] {
-            assert_eq!(Tag::parse(text), None, "{text}");
-        }
-    }
 }

@@ -90,7 +90,7 @@ fn server(Node { member, .. }: &Node, diagnosis: &Diagnosis) -> Option<Server> {
 }
 
 /// An address on the link of the wanted subnet, or else of the first that serves all clients.
-fn link(subnets: &[Value], wanted: Option<&str>) -> Result<Ipv4Addr, String> {
+pub fn link(subnets: &[Value], wanted: Option<&str>) -> Result<Ipv4Addr, String> {
     let text = |subnet: &Value, name: &str| subnet.get(name)?.as_str().map(str::to_owned);
     let fits = |subnet: &&Value| match wanted {
         Some(wanted) => text(subnet, "name").as_deref() == Some(wanted),
@@ -109,25 +109,4 @@ fn link(subnets: &[Value], wanted: Option<&str>) -> Result<Ipv4Addr, String> {
         .parse()
         .map_err(|_| format!("`{cidr}` is not a subnet"))?;
     Ok(cidr.network())
-}
-
-#[cfg(test)]
-mod tests {
-    use serde_json::json;
-
-    use super::*;
-
-    #[test]
-    fn the_client_is_on_a_subnet_that_serves_everyone() {
-        let subnet = |name: &str, mode: &str, pools: &[&str]| json!({"name": name, "mode": mode, "pools": pools, "cidr": "10.77.0.0/24"});
-        let subnets = [
-            subnet("off", "off", &["10.77.0.1"]),
-            subnet("empty", "full", &[]),
-            json!({"name": "lab", "mode": "full", "pools": ["x"], "cidr": "10.78.0.0/16"}),
-        ];
-        assert_eq!(link(&subnets, None), Ok(Ipv4Addr::new(10, 78, 0, 0)));
-        assert_eq!(link(&subnets, Some("off")), Ok(Ipv4Addr::new(10, 77, 0, 0)));
-        assert!(link(&subnets, Some("nowhere")).is_err());
-        assert!(link(&[], None).is_err());
-    }
 }

@@ -4,7 +4,7 @@ use muster_types::resource::Resource;
 
 /// Paragraphs of comments and command lines. Each belongs to the command of its last line. One with `KINDS` serves
 /// all kinds that have no example of their own for this verb.
-const ALL: &str = include_str!("examples.txt");
+pub const ALL: &str = include_str!("examples.txt");
 
 /// `muster machines` has too many commands to show the examples of all.
 const OF_MACHINES: &str = "\
@@ -37,42 +37,4 @@ fn written_for(path: &str) -> String {
     let paragraphs = ALL.split("\n\n").map(str::trim);
     let own = paragraphs.filter(|it| it.lines().last().is_some_and(is_for));
     own.collect::<Vec<_>>().join("\n")
-}
-
-#[cfg(test)]
-mod tests {
-    use clap::{Command, CommandFactory as _, Parser as _};
-
-    use super::*;
-    use crate::Cli;
-    use crate::completion::line::Line;
-    use crate::help::commands_below;
-
-    fn leaves(command: &Command, path: &str) -> Vec<String> {
-        let below = commands_below(command);
-        if below.is_empty() {
-            return vec![path.trim().to_owned()];
-        }
-        let of = |it: &&Command| leaves(it, &format!("{path} {}", it.get_name()));
-        below.iter().flat_map(of).collect()
-    }
-
-    #[test]
-    fn every_command_has_examples_that_the_program_takes() {
-        let mut shown = String::new();
-        for path in leaves(&Cli::command(), "") {
-            let examples = of(&path);
-            assert!(!examples.is_empty(), "add `muster {path}` to examples.txt");
-            for line in examples.lines().filter(|line| !line.starts_with('#')) {
-                let words = Line::read(&format!("{line} ")).before.into_iter();
-                let read = Cli::try_parse_from(words.take_while(|word| word != ">"));
-                assert!(read.is_ok(), "{line}: {read:?}");
-            }
-            shown += &examples;
-        }
-        for line in ALL.lines().filter(|line| !line.contains("KINDS")) {
-            assert!(shown.contains(line), "no help shows `{line}`");
-            assert!(line.len() <= 78, "`{line}` is too long for 80 columns");
-        }
-    }
 }

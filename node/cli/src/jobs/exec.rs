@@ -40,7 +40,7 @@ pub struct ExecOptions {
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
     at_once: Option<u32>,
     #[command(flatten)]
-    timeout: Timeout,
+    pub timeout: Timeout,
     /// Give up waiting after this time, such as 2h. The job goes on, and the exit code is 7.
     #[arg(long, value_name = "TIME", value_parser = duration)]
     wait_timeout: Option<Duration>,
@@ -48,23 +48,27 @@ pub struct ExecOptions {
     mode: Mode,
     /// The program and its arguments. A single word is a line for the shell, as in 'dmesg | tail'.
     #[arg(value_name = "COMMAND", last = true, required = true)]
-    words: Vec<String>,
+    pub words: Vec<String>,
 }
 
 /// What came of the command on one machine.
 #[derive(Debug, Default, Serialize)]
-struct Outcome {
-    job: u64,
-    machine: String,
-    done: bool,
+pub struct Outcome {
+    /// The id of the job.
+    pub job: u64,
+    /// The name of the machine.
+    pub machine: String,
+    /// Whether the command has succeeded.
+    pub done: bool,
     /// None if the command has not ended by itself.
-    exit_code: Option<u8>,
+    pub exit_code: Option<u8>,
     /// Why it is not done.
-    message: String,
-    output: String,
+    pub message: String,
+    /// What the command has printed.
+    pub output: String,
     /// Set if the machine is not in the job.
     #[serde(skip_serializing_if = "Option::is_none")]
-    skipped: Option<SkipReason>,
+    pub skipped: Option<SkipReason>,
 }
 
 impl Outcome {
@@ -211,7 +215,7 @@ async fn outcome(
 }
 
 /// The exit code of a command that has ended by itself.
-fn exit_code(result: &AttemptResult) -> Option<u8> {
+pub fn exit_code(result: &AttemptResult) -> Option<u8> {
     if result.outcome == AttemptOutcome::Done {
         return Some(0);
     }
@@ -244,7 +248,7 @@ async fn log(context: &Context, job: u64, machine: &str, attempt: u64) -> Result
 }
 
 /// Each output once, below the names of its machines. Failures come last, where they are seen.
-fn grouped(outcomes: &[Outcome]) -> String {
+pub fn grouped(outcomes: &[Outcome]) -> String {
     let mut groups = BTreeMap::<(&str, &str), Vec<&str>>::new();
     for outcome in outcomes {
         let same = (outcome.message.as_str(), outcome.output.as_str());
@@ -269,7 +273,8 @@ fn grouped(outcomes: &[Outcome]) -> String {
     text
 }
 
-fn verdict(outcomes: &[Outcome]) -> Result<(), Error> {
+/// An error that names the machines on which the command has failed.
+pub fn verdict(outcomes: &[Outcome]) -> Result<(), Error> {
     let failed = outcomes.iter().filter(|it| !it.done);
     let failed = Vec::from_iter(failed.map(|it| it.machine.clone()));
     let text = format!("the command has failed on {}", confirm::some_of(&failed));
@@ -277,64 +282,5 @@ fn verdict(outcomes: &[Outcome]) -> Result<(), Error> {
         0 => Ok(()),
         count if count < outcomes.len() => Err(Error::PartlyDone(text)),
         _ => Err(Error::Failed(text)),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use clap::Parser as _;
-
-    use super::*;
-    use crate::{Cli, Command};
-
-    fn on(machine: &str, message: &str, output: &str) -> Outcome {
-        Outcome {
-            machine: machine.to_owned(),
-            done: message.is_empty(),
-            message: message.to_owned(),
-            output: output.to_owned(),
-            ..Outcome::default()
-        }
-    }
-
-    #[test]
-    fn equal_outputs_stand_together_and_failures_last() {
-        let all = [
-            on("a", "exit code 1", "x\n"),
-            on("b", "", "x\n"),
-            on("c", "", "other"),
-            on("d", "", "x\n"),
-        ];
-        let expected = "== b, d (2)\nx\n== c\nother\n== a: exit code 1\nx\n";
-        assert_eq!(grouped(&all), expected);
-        assert!(matches!(verdict(&all), Err(Error::PartlyDone(_))));
-        assert!(matches!(verdict(&all[..1]), Err(Error::Failed(_))));
-        assert!(verdict(&all[1..]).is_ok());
-    }
-
-    #[test]
-    fn only_a_command_that_has_ended_by_itself_has_an_exit_code() {
-        for (outcome, message, code) in [
-            ("done", "", Some(0)),
-            ("failed", "exit code 127: no such file", Some(127)),
-            ("failed", "signal 9", None),
-        ] {
-            let result = serde_json::json!({"outcome": outcome, "message": message});
-            let result: AttemptResult = crate::requests::read(&result).unwrap();
-            assert_eq!(exit_code(&result), code, "{message}");
-        }
-    }
-
-    #[test]
-    fn flags_after_the_dashes_belong_to_the_command() {
-        let words = "muster exec m1 m2 -- ls -l -o --timeout".split(' ');
-        let Command::Exec(options) = Cli::try_parse_from(words).unwrap().command else {
-            panic!("this is another command");
-        };
-        assert_eq!(options.words, ["ls", "-l", "-o", "--timeout"]);
-        assert_eq!(options.timeout.0, None);
-        for wrong in ["muster exec -- uptime", "muster exec m1 uptime"] {
-            assert!(Cli::try_parse_from(wrong.split(' ')).is_err(), "{wrong}");
-        }
     }
 }

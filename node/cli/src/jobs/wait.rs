@@ -16,7 +16,7 @@ pub struct WaitOptions {
     /// The number of the job.
     job: String,
     #[command(flatten)]
-    timeout: Timeout,
+    pub timeout: Timeout,
 }
 
 pub async fn run(
@@ -79,7 +79,7 @@ pub async fn until_over(
 }
 
 /// After a failure, machines that have a place still finish their group, or clean up.
-fn goes_on_by_itself(job: &Job) -> bool {
+pub fn goes_on_by_itself(job: &Job) -> bool {
     let is_at_work = job.counts.contains_key("ready") || job.counts.contains_key("running");
     match job.phase {
         JobState::Running => true,
@@ -105,44 +105,5 @@ pub fn verdict(job: &Job) -> Result<(), Error> {
         }
         JobState::Failed if job.counts.contains_key("done") => Err(Error::PartlyDone(summary(job))),
         _ => Err(Error::Failed(summary(job))),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use clap::Parser as _;
-
-    use super::*;
-    use crate::jobs::JobVerb;
-    use crate::{Cli, Command};
-
-    #[test]
-    fn a_pause_for_a_failure_is_awaited_until_no_machine_works() {
-        for (held, phase, goes_on) in [
-            (false, "running", true),
-            (false, "ready", true),
-            (false, "failed", false),
-            (true, "running", false),
-        ] {
-            let job = serde_json::json!({"phase": "paused", "held": held, "counts": {phase: 1}});
-            let job: Job = crate::requests::read(&job).unwrap();
-            assert_eq!(goes_on_by_itself(&job), goes_on, "{held} {phase}");
-        }
-    }
-
-    #[test]
-    fn only_a_typed_timeout_ends_the_wait() {
-        let hours = Some(Duration::from_secs(7200));
-        for (words, timeout) in [
-            ("muster jobs wait 7", None),
-            ("muster jobs wait 7 --timeout 2h", hours),
-            ("muster --timeout 2h jobs wait 7", hours),
-        ] {
-            let command = Cli::try_parse_from(words.split(' ')).unwrap().command;
-            let Command::Jobs(JobVerb::Wait(options)) = command else {
-                panic!("{words} is another command");
-            };
-            assert_eq!(options.timeout.0, timeout, "{words}");
-        }
     }
 }

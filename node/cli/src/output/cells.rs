@@ -66,7 +66,7 @@ pub fn ago(time: &muster_types::values::Time) -> String {
 }
 
 /// As in `2m`, or `in 3h` for the future. The clocks of two hosts may differ by a few seconds.
-fn age(time: Timestamp, now: Timestamp) -> String {
+pub fn age(time: Timestamp, now: Timestamp) -> String {
     let (prefix, secs) = match now.as_second() - time.as_second() {
         secs @ ..-5 => ("in ", -secs),
         secs => ("", secs.max(0)),
@@ -95,27 +95,5 @@ pub fn plain(value: &Value) -> String {
         Value::Array(items) if items.is_empty() => "-".to_owned(),
         Value::Array(items) => items.iter().map(plain).collect::<Vec<_>>().join(","),
         Value::Object(_) | Value::Number(_) => value.to_string(),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn an_age_has_the_largest_unit_of_which_there_are_two() {
-        for (secs, expected) in [
-            (-2, "0s"),
-            (119, "119s"),
-            (150, "2m"),
-            (47 * 3600, "47h"),
-            (3 * 86_400, "3d"),
-            (-7200, "in 2h"),
-        ] {
-            assert_eq!(
-                age(Timestamp::UNIX_EPOCH, Timestamp::from_second(secs).unwrap()),
-                expected
-            );
-        }
     }
 }

@@ -23,6 +23,7 @@ static LAYOUT: OnceLock<Layout> = OnceLock::new();
 pub struct Layout {
     /// Exact times instead of ages.
     pub is_wide: bool,
+    /// Leaves out the line with the names of the columns.
     pub omits_header: bool,
     /// The width into which tables must fit.
     pub width: Option<usize>,
@@ -42,11 +43,13 @@ impl Layout {
         });
     }
 
+    /// The layout of this process.
     pub fn chosen() -> Self {
         LAYOUT.get().copied().unwrap_or_default()
     }
 
-    fn render(self, header: &[&str], rows: &[Vec<String>]) -> String {
+    /// The text of a table.
+    pub fn render(self, header: &[&str], rows: &[Vec<String>]) -> String {
         let count = rows.iter().map(Vec::len).fold(header.len(), usize::max);
         let mut columns: Vec<Column> = (0..count)
             .map(|index| Column::new(header, rows, index))
@@ -192,38 +195,4 @@ fn start_of(text: &str, width: usize) -> &str {
         used > width
     };
     text.split(is_beyond).next().unwrap_or(text)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    fn rendered(width: Option<usize>) -> String {
-        let rows = [
-            ["東京", "-", "Memory errors were detected on DIMM A3"],
-            ["e\u{301}", "-", "two\nlines"],
-        ];
-        let rows = rows.map(|row| row.map(str::to_owned).to_vec());
-        Layout {
-            width,
-            ..Layout::default()
-        }
-        .render(&["A", "B", "MESSAGE"], &rows)
-    }
-
-    #[test]
-    fn a_pipe_gets_each_row_whole_on_one_line() {
-        assert_eq!(
-            rendered(None),
-            "A     B  MESSAGE\n東京  -  Memory errors were detected on DIMM A3\ne\u{301}     -  two lines\n"
-        );
-    }
-
-    #[test]
-    fn a_narrow_terminal_loses_empty_columns_and_no_word() {
-        assert_eq!(
-            rendered(Some(28)),
-            "A     MESSAGE\n東京  Memory errors were\n      detected on DIMM A3\ne\u{301}     two lines\n"
-        );
-    }
 }

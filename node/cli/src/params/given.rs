@@ -18,10 +18,10 @@ const OTHER_THAN_TEXT: [&str; 3] = ["boolean", "integer", "number"];
 #[group(required = true, multiple = false)]
 pub struct Given {
     /// The value: a text, or YAML as in '[vim, git]' or '{serial: S123}'.
-    value: Option<String>,
+    pub value: Option<String>,
     /// Read the value from this file; `-` for standard input. A list may have one item a line.
     #[arg(short, long, value_name = "FILE")]
-    file: Option<PathBuf>,
+    pub file: Option<PathBuf>,
     /// Ask for a secret without showing it. For a password hash, type the password.
     #[arg(long)]
     pub ask: bool,
@@ -115,7 +115,7 @@ fn is_yaml(text: &str) -> bool {
 }
 
 /// A text as the value that the schema of its param asks for.
-fn typed(text: &str, schema: &Value) -> Result<Value, Error> {
+pub fn typed(text: &str, schema: &Value) -> Result<Value, Error> {
     if schema["type"] == "string" {
         return Ok(text.into());
     }
@@ -188,59 +188,4 @@ fn crypt(password: &str) -> Result<String, Error> {
     let hash = ShaCrypt::default().hash_password_with_salt(password.as_bytes(), &salt);
     let hash = hash.map_err(|error| Error::Failed(format!("cannot hash the password: {error}")))?;
     Ok(hash.as_str().to_owned())
-}
-
-#[cfg(test)]
-mod tests {
-    use serde_json::json;
-
-    use super::*;
-
-    #[test]
-    fn a_pem_file_gives_its_certificates_and_nothing_else() {
-        let pem = "-----BEGIN CERTIFICATE-----\nAAAA\nBB==\n-----END CERTIFICATE-----\n";
-        let read = |text: String| {
-            let given = Given {
-                value: Some(text),
-                file: None,
-                ask: false,
-            };
-            given.read(
-                "ca-certificates",
-                &json!({"type": "array", "format": "pem-certificates"}),
-            )
-        };
-        let key = pem.replace("CERTIFICATE", "PRIVATE KEY");
-        let bundle = format!(
-            "# Site\n{pem}Bag Attributes\n{}{key}",
-            pem.replace('\n', " \r\n")
-        );
-        assert_eq!(read(bundle).unwrap(), json!([pem, pem]));
-        assert!(read(key).is_err());
-        assert!(read(pem.replace("END", "")).is_err());
-    }
-
-    #[test]
-    fn a_value_loses_nothing_of_what_was_typed() {
-        let any = Value::Null;
-        for text in ["1.30", "0x10", "1e3", "007", "room #4", "one\ntwo"] {
-            assert_eq!(typed(text, &any).unwrap(), text);
-        }
-        for (text, schema, value) in [
-            ("30", &any, json!(30)),
-            ("1.5", &any, json!(1.5)),
-            ("true", &any, json!(true)),
-            ("'30'", &any, json!("30")),
-            ("[1.30, 2]", &any, json!(["1.30", 2])),
-            (
-                "{v: 1.30}",
-                &json!({"type": "object"}),
-                json!({"v": "1.30"}),
-            ),
-            ("1.30", &json!({"type": "number"}), json!(1.3)),
-            ("5 # five", &json!({"type": "integer"}), json!(5)),
-        ] {
-            assert_eq!(typed(text, schema).unwrap(), value, "{text}");
-        }
-    }
 }

@@ -19,9 +19,9 @@ const CHUNK: usize = 1 << 20;
 
 /// A file, and the path of its artifact.
 #[derive(Debug, PartialEq, Eq)]
-struct Item {
+pub struct Item {
     file: PathBuf,
-    path: String,
+    pub path: String,
 }
 
 impl Item {
@@ -156,7 +156,7 @@ fn digest(file: &Path, bar: &ProgressBar) -> io::Result<Sha256> {
 }
 
 /// All files to upload, in the order of their paths.
-fn items(files: &[PathBuf], path: &str) -> Result<Vec<Item>, Error> {
+pub fn items(files: &[PathBuf], path: &str) -> Result<Vec<Item>, Error> {
     if let [file] = files
         && !file.is_dir()
     {
@@ -223,47 +223,4 @@ fn named(file: PathBuf, path: &str) -> Result<Item, Error> {
     })?;
     let path = format!("{}/{name}", path.trim_end_matches('/'));
     Ok(Item { file, path })
-}
-
-#[cfg(test)]
-mod tests {
-    #![allow(clippy::unwrap_used)]
-
-    use std::fs;
-
-    use super::*;
-
-    #[test]
-    fn a_directory_is_kept_below_the_path_and_one_file_as_it() {
-        let dir = tempfile::tempdir().unwrap();
-        let root = dir.path().join("os");
-        fs::create_dir_all(root.join("boot/empty")).unwrap();
-        for name in ["boot/vmlinuz", "boot/initrd.img", "notes"] {
-            fs::write(root.join(name), name).unwrap();
-        }
-        std::os::unix::fs::symlink(&root, root.join("boot/round")).unwrap();
-        let paths = |files: &[PathBuf], path| -> Vec<String> {
-            let items = items(files, path).unwrap();
-            items.into_iter().map(|item| item.path).collect()
-        };
-        assert_eq!(
-            paths(std::slice::from_ref(&root), "debian/12/"),
-            [
-                "debian/12/boot/initrd.img",
-                "debian/12/boot/vmlinuz",
-                "debian/12/notes"
-            ]
-        );
-        let notes = root.join("notes");
-        assert_eq!(paths(std::slice::from_ref(&notes), "n"), ["n"]);
-        let kernel = root.join("boot/vmlinuz");
-        assert_eq!(
-            paths(&[notes.clone(), kernel], "n"),
-            ["n/notes", "n/vmlinuz"]
-        );
-        assert!(
-            items(&[notes.clone(), notes], "n").is_err(),
-            "the same twice"
-        );
-    }
 }

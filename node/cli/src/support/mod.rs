@@ -192,7 +192,7 @@ fn nodes(diagnosis: &Value) -> Vec<String> {
 }
 
 /// Machines whose boot or install failed, the latest first.
-fn failed_machines(events: &[Value]) -> Vec<String> {
+pub fn failed_machines(events: &[Value]) -> Vec<String> {
     let mut failed: Vec<String> = Vec::new();
     for event in events.iter().rev() {
         let text = |path| event.pointer(path).and_then(Value::as_str);
@@ -209,22 +209,4 @@ fn failed_machines(events: &[Value]) -> Vec<String> {
         }
     }
     failed
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn machines_that_failed_are_found_in_the_events() {
-        let event = |key, machine| json!({"key": key, "object": {"machine": machine}});
-        let events = [
-            event("install_failed", "m1"),
-            event("m3", "m3"),
-            event("boot_stalled", "m2"),
-            event("boot_stalled", "m1"),
-            json!({"key": "install_failed"}),
-        ];
-        assert_eq!(failed_machines(&events), ["m1", "m2"]);
-    }
 }

@@ -1,6 +1,11 @@
 //! Which change of the membership the leader makes next.
 
-use super::*;
+use std::collections::{BTreeMap, BTreeSet};
+
+use muster_raft::test_support::internals::membership_voters::next_step;
+use muster_raft::test_support::internals::node_view::View;
+use muster_raft::test_support::internals::types::Address;
+use openraft::ChangeMembers;
 
 fn view(voters: &[u64], nodes: &[u64], matched: &[(u64, u64)]) -> View {
     View {

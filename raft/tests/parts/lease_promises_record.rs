@@ -2,6 +2,9 @@
 
 use std::net::Ipv4Addr;
 
+use muster_raft::Hold;
+use muster_raft::test_support::internals::lease_promises_record::{Moment, PROMISED_MAX, Promises};
+use muster_raft::test_support::internals::lease_promises_vouch::Vouch;
 use muster_storage::command::{Bind, DhcpClient, PutMode};
 use muster_storage::model::{Mac, Object};
 use muster_storage::{
@@ -9,9 +12,6 @@ use muster_storage::{
 };
 use serde_json::json;
 use uuid::Uuid;
-
-use super::{Moment, PROMISED_MAX, Promises};
-use crate::lease_promises::{Hold, Vouch};
 
 const ADDRESS: Ipv4Addr = Ipv4Addr::new(192, 0, 2, 10);
 /// Promised seconds.
@@ -231,7 +231,7 @@ fn a_shorter_promise_takes_nothing_back() {
 #[test]
 fn what_is_of_no_consequence_is_forgotten() {
     let mut node = Node::new(false);
-    let known = |node: &Node| node.promises.given().promises.len();
+    let known = |node: &Node| node.promises.remembered().0;
     node.confirm();
     node.confirm();
     node.pass(LATE);
@@ -252,7 +252,7 @@ fn what_is_of_no_consequence_is_forgotten() {
     node.pass(u64::from(LEASE) * 1000);
     assert!(node.vouches());
     assert_eq!(known(&node), 0);
-    assert!(node.promises.given().order.is_empty());
+    assert_eq!(node.promises.remembered(), (0, 0));
 }
 
 /// What one address waits for keeps no other, whichever was given back first.
@@ -303,7 +303,7 @@ fn more_promises_than_can_be_named_end_what_is_vouched_for() {
     assert_eq!(vouch.promised.len(), PROMISED_MAX);
     let last = node.state.lease(address(hosts.end - 1)).expect("a lease");
     assert_eq!(vouch.hold(last), Some(Hold::Unheard));
-    let told = Vouch::of(&crate::wire::proto::Status {
+    let told = Vouch::of(&muster_raft::test_support::proto::Status {
         vouch: Some(vouch.message()),
         ..Default::default()
     });

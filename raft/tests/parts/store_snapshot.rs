@@ -1,15 +1,21 @@
 //! Snapshots that were cut short, tampered with or damaged.
 
 use std::fs::OpenOptions;
+use std::path::{Path, PathBuf};
+use std::{fs, io};
 
+use muster_raft::test_support::internals::store_snapshot::{
+    MANIFEST, Receiver, Snapshot, describe, list,
+};
+use muster_raft::test_support::note;
+use muster_raft::test_support::proto;
 use muster_storage::command::PutMode;
-use muster_storage::engine::{Engine, RocksRows};
+use muster_storage::engine::{Engine, RocksRows, Rows, digest_of};
 use muster_storage::model::Object;
 use muster_storage::state::RowWrite;
-use muster_storage::{Actor, Command, Entry, Proposal, RequestId, Revision, Timestamp};
+use muster_storage::{Actor, Command, Entry, Proposal, RequestId, Revision, State, Timestamp};
+use prost::Message as _;
 use tempfile::TempDir;
-
-use super::*;
 
 fn put(name: &str) -> Proposal {
     let profile = serde_json::from_value(serde_json::json!({ "name": name })).unwrap();

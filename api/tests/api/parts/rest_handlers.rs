@@ -1,0 +1,14 @@
+//! Tests of `rest/handlers.rs`.
+
+use std::collections::BTreeSet;
+
+use muster_api::rest::handlers;
+use muster_types::routes::ROUTES;
+
+#[test]
+fn every_endpoint_has_a_handler() {
+    let declared: BTreeSet<&str> = ROUTES.iter().map(|it| it.name).collect();
+    let bound: BTreeSet<&str> = handlers().names().collect();
+    let missing: Vec<_> = declared.difference(&bound).collect();
+    assert!(missing.is_empty(), "bind a handler to {missing:?}");
+}

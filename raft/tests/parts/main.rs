@@ -1,0 +1,40 @@
+//! The parts of a node, each alone. They are here so that the library is compiled only once.
+#![allow(clippy::unwrap_used, clippy::expect_used, missing_docs)]
+
+mod artifacts_former;
+mod artifacts_holdings;
+mod artifacts_keep;
+mod artifacts_redundancy;
+mod backup_seal;
+mod clock;
+mod credentials;
+mod digests;
+mod disk_room;
+mod disk_stall;
+mod drain;
+mod fork;
+mod health_progress;
+mod keyring;
+mod latency;
+mod leadership_election_timer;
+mod leadership_ended_leader;
+mod lease_promises_record;
+mod membership_lost_learners;
+mod membership_replace;
+mod membership_voters;
+mod node_view;
+mod peer_commits;
+mod peer_dial;
+mod peer_refusal;
+mod peer_server_listen;
+mod proposals_batch;
+mod proposals_forward;
+mod proposals_ticket;
+mod recover;
+mod requests;
+mod store_marks;
+mod store_snapshot;
+mod tls_key_succession;
+mod tls_recovery_proof;
+mod tls_token;
+mod upgrade;
