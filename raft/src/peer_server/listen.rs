@@ -152,15 +152,16 @@ pub struct Places {
     members: Arc<Semaphore>,
 }
 
-impl Places {
-    /// All places are free.
-    pub fn new() -> Self {
+impl Default for Places {
+    fn default() -> Self {
         Self {
             anyone: Arc::new(Semaphore::new(HANDSHAKES_MAX)),
             members: Arc::new(Semaphore::new(MEMBER_HANDSHAKES_MAX)),
         }
     }
+}
 
+impl Places {
     /// A place for a handshake. Members have further ones of their own.
     pub fn take(&self, is_member: impl FnOnce() -> bool) -> Option<OwnedSemaphorePermit> {
         if let Ok(permit) = Arc::clone(&self.anyone).try_acquire_owned() {
@@ -180,7 +181,7 @@ async fn accept(
     connections: mpsc::Sender<io::Result<PeerIo>>,
     stop: CancellationToken,
 ) {
-    let places = Places::new();
+    let places = Places::default();
     let joiners = Arc::new(Semaphore::new(JOINERS_MAX));
     loop {
         let (tcp, from) = tokio::select! {

@@ -6,7 +6,7 @@ use muster_raft::test_support::internals::peer_server_listen::{
 
 #[test]
 fn strangers_that_say_nothing_do_not_keep_members_out() {
-    let places = Places::new();
+    let places = Places::default();
     let strangers: Vec<_> = std::iter::repeat_with(|| places.take(|| false))
         .take_while(Option::is_some)
         .collect();
