@@ -21,6 +21,7 @@ mod faults;
 mod half_working;
 mod host;
 mod jobs;
+mod keys;
 mod liveness;
 mod mutant;
 mod net;

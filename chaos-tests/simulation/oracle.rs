@@ -93,6 +93,15 @@ pub struct Oracle {
     election: Notify,
 }
 
+impl Inner {
+    /// FNV-1a.
+    fn add_to_hash(&mut self, bytes: &[u8]) {
+        for byte in bytes {
+            self.hash = (self.hash ^ u64::from(*byte)).wrapping_mul(0x0100_0000_01b3);
+        }
+    }
+}
+
 impl Oracle {
     /// Nothing has happened.
     pub fn new(echo: bool) -> Arc<Self> {
@@ -120,10 +129,7 @@ impl Oracle {
 
     fn note_in(&self, inner: &mut Inner, what: String) {
         let line = format!("{:>12.6} {what}", self.now().as_secs_f64());
-        // FNV-1a.
-        for octet in line.bytes() {
-            inner.hash = (inner.hash ^ u64::from(octet)).wrapping_mul(0x0100_0000_01b3);
-        }
+        inner.add_to_hash(line.as_bytes());
         if self.echo {
             println!("{line}");
         }
@@ -262,6 +268,8 @@ impl Oracle {
             }
         }
         let digest = inner.state.digest().0.to_vec();
+        // A value that does not follow the seed shows in the state at once, and in the trace only at times.
+        inner.add_to_hash(&digest);
         inner.digests.insert(index, digest);
         let what = format!(
             "committed {index} of term {}",

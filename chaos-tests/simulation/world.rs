@@ -27,6 +27,7 @@ use uuid::Uuid;
 use crate::chance::Chance;
 use crate::disk::{Disk, DiskImage};
 use crate::host::VirtualHost;
+use crate::keys;
 use crate::mutant::Mutant;
 use crate::net::Net;
 use crate::oracle::Oracle;
@@ -138,7 +139,7 @@ impl World {
     ) -> Arc<Self> {
         let scratch = scratch();
         let cluster_id = Uuid::new_v4();
-        let new = NewCluster::generate(cluster_id, &options(scratch.path(), 1, None));
+        let new = keys::new_cluster(cluster_id, &options(scratch.path(), 1, None));
         Arc::new(Self {
             net: Net::new(Arc::clone(&chance), mutant),
             chance,
@@ -259,13 +260,14 @@ impl World {
 
     /// Adds a member and starts it. Membership follows by itself.
     pub async fn join(self: &Arc<Self>) -> Result<u64, Error> {
-        let key = NodeKey::generate()?;
+        let name = format!("joiner-{}", self.oracle.now().as_micros());
+        let key = keys::node_key(&name);
         let port = u16::try_from(self.all().len()).unwrap_or(0);
         let lacks_witness = !self.lock().values().any(|node| node.is_witness);
         let is_witness = self.site.has_witness && lacks_witness && self.all().len() >= 2;
         let member = Member {
             id: NodeId(0),
-            name: format!("joiner-{}", self.oracle.now().as_micros()),
+            name,
             address: IpAddr::V4(Ipv4Addr::new(10, 255, 255, 1)),
             peer_port: port.saturating_add(1),
             api_port: 8092,

@@ -163,7 +163,11 @@ impl Authority {
     }
 
     fn named(name: String) -> Result<Self, Error> {
-        let key = KeyPair::generate().map_err(bad)?;
+        Self::with_key(name, KeyPair::generate().map_err(bad)?)
+    }
+
+    /// Makes one with this common name and this key.
+    pub fn with_key(name: String, key: KeyPair) -> Result<Self, Error> {
         let mut params = CertificateParams::default();
         params.distinguished_name.push(DnType::CommonName, name);
         params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
