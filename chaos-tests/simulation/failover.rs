@@ -63,8 +63,7 @@ fn outage(
 
 /// Returns a follower that goes on.
 async fn fail(world: &World, leader: u64, failure: Failure) -> Result<u64, String> {
-    let mut followers = world.all();
-    followers.retain(|node| *node != leader);
+    let followers = world.all_but(leader);
     match failure {
         Failure::LeaderKilled => world.kill(leader, false),
         Failure::FollowerKilled => world.kill(followers[1], false),

@@ -198,7 +198,7 @@ async fn cut_leader(world: &Arc<World>) {
     let Some(leader) = world.leader() else {
         return;
     };
-    let others = all_but(world, leader);
+    let others = world.all_but(leader);
     world.oracle.note(format!("leader {leader} is cut off"));
     world.net.cut(&[leader], &others);
     if world.chance.once_in(2) {
@@ -215,7 +215,7 @@ async fn cut_and_crash(world: &Arc<World>) {
     let Some(node) = world.chance.pick(&followers) else {
         return;
     };
-    let others = all_but(world, node);
+    let others = world.all_but(node);
     world.oracle.note(format!("node {node} is cut off"));
     world.net.cut(&[node], &others);
     world.net.cut(&others, &[node]);
@@ -348,10 +348,4 @@ async fn remove(world: &World, node: u64) {
         }
     }
     artifacts::check_none_is_lost(world);
-}
-
-fn all_but(world: &World, node: u64) -> Vec<u64> {
-    let mut others = world.all();
-    others.retain(|other| *other != node);
-    others
 }

@@ -176,6 +176,13 @@ impl World {
         self.lock().keys().copied().collect()
     }
 
+    /// All other nodes, dead or alive.
+    pub fn all_but(&self, node: u64) -> Vec<u64> {
+        let mut others = self.all();
+        others.retain(|other| *other != node);
+        others
+    }
+
     /// The present life of a node.
     pub fn life(&self, node: u64) -> Option<Life> {
         self.lock().get(&node)?.life.clone()
