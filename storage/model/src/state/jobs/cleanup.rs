@@ -1,7 +1,7 @@
 //! `always`: the steps that a machine does after a failure or a cancel, before it has failed or leaves its job.
 
 use crate::state::table::{Context, State};
-use crate::{Block, Failure, Job, Run, RunPhase, StepOutcome, StepResult};
+use crate::{Block, Failure, Feature, Job, Run, RunPhase, StepOutcome, StepResult};
 
 impl State {
     pub(super) fn is_cancelled(&self, job: u64) -> bool {
@@ -50,17 +50,21 @@ impl State {
             _ if phase == RunPhase::Cancelled && !run.phase.is_stuck() => run.step,
             _ => run.step + 1,
         };
+        let around = Vec::from_iter(job.blocks_of(run.step).filter(is_due));
+        let is_in_always = |block: &Block| block.always.is_some_and(|always| run.step >= always);
+        // The `always` of a nested workflow is a part of each workflow around it.
+        let cleans_up_inside = self.supports(Feature::OuterCleanup)
+            && around.iter().any(|(_, block)| is_in_always(block));
         let mut failure: Option<Failure> = None;
-        for (number, block) in job.blocks_of(run.step).filter(is_due) {
+        for (number, block) in around {
             // After a failure in `always` itself, a person may retry that very step.
-            let is_retried = |always: &usize| {
-                phase == RunPhase::Failed && run.step >= *always && failure.is_none()
-            };
-            let Some(always) = block.always.filter(|it| !is_retried(it)) else {
+            let is_retried = phase == RunPhase::Failed && is_in_always(block) && failure.is_none();
+            let Some(always) = block.always.filter(|_| !is_retried) else {
                 continue;
             };
             // A machine that has not begun may stand in for one that has, or have no other steps in the workflow.
-            let has_begun = run.entered.contains(&number) || run.step >= always;
+            let has_begun =
+                run.entered.contains(&number) || is_in_always(block) || cleans_up_inside;
             let is_its =
                 |step: &usize| job.is_step_of(run, *step) && (has_begun || job.is_one(*step));
             let outermost = failure.get_or_insert_with(|| Failure {
