@@ -21,9 +21,6 @@ pub mod jobs_logs {
 pub mod layers_pace {
     pub use crate::rest::layers::pace::{PACE, keep};
 }
-pub mod server {
-    pub use crate::server::{HANDSHAKE_TIMEOUT, Http, IDLE_TIMEOUT, Serving, serve};
-}
 pub mod write_conditions {
     pub use crate::rest::write::conditions::{Now, Tag, digest, tag};
 }
