@@ -49,16 +49,29 @@ def name_left_out(layout: Plan, known: Verdicts, left_out: set[str]) -> None:
         print(f"  {suite.name:11}{count:4} tests  {', '.join(notes)}".rstrip())
 
 
+def prepare(runs: list[SuiteRun], targets: set[str]) -> bool:
+    """Makes these targets. A failure is recorded for each suite."""
+    if not targets:
+        return True
+    is_prepared, seconds = runner.make(*sorted(targets))
+    if not is_prepared:
+        for run in runs:
+            run.record("its preparation", False, seconds)
+    return is_prepared
+
+
 def run_together(runs: list[SuiteRun], parts: list[str]) -> bool:
     """Runs the tests of suites that have not passed. They run side by side, because some wait while others compute."""
     if not runs:
         return True
     print(f"suites: running {', '.join(run.suite.name for run in runs)}", flush=True)
-    needs = sorted({target for run in runs for target in run.suite.needs})
-    is_prepared, seconds = runner.make("compile-tests", *needs)
-    if not is_prepared:
-        for run in runs:
-            run.record("its preparation", False, seconds)
+    if not prepare(runs, {"compile-tests"}):
+        return False
+    tests = nextest.Tests()
+    for run in runs:
+        run.begin(runner.items_of(run.suite, tests))
+    unfinished = [run for run in runs if run.chosen(parts)]
+    if not prepare(unfinished, {target for run in unfinished for target in run.suite.needs_of(run.chosen(parts))}):
         return False
 
     def tell(test: str, has_passed: bool, seconds: float) -> None:
@@ -66,9 +79,6 @@ def run_together(runs: list[SuiteRun], parts: list[str]) -> bool:
             if test in run.left():
                 run.record(test, has_passed, seconds)
 
-    tests = nextest.Tests()
-    for run in runs:
-        run.begin(runner.items_of(run.suite, tests))
     runner.run({test for run in runs for test in run.chosen(parts)}, tests, tell)
     return not any(run.failed() for run in runs)
 

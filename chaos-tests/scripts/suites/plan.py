@@ -15,12 +15,18 @@ def is_long(test: str) -> bool:
     return " long::" in test or "::long::" in test
 
 
+def any_begins(tests: set[str], entries: tuple[str, ...]) -> bool:
+    return any(test.startswith(entries) for test in tests)
+
+
 @dataclass(frozen=True)
 class Suite:
     name: str
     tests: tuple[str, ...]
     targets: tuple[str, ...]
     needs: tuple[str, ...]
+    # Further make targets, each with the tests that it prepares.
+    some_need: dict[str, tuple[str, ...]]
     paths: tuple[str, ...]
     long: bool
     # The tests of a long suite that have to pass on each version. For the others, an earlier verdict counts.
@@ -28,6 +34,11 @@ class Suite:
 
     def has(self, test: str) -> bool:
         return is_long(test) == self.long and test.startswith(self.tests)
+
+    def needs_of(self, tests: set[str]) -> set[str]:
+        """The make targets that prepare these tests."""
+        further = {target for target, entries in self.some_need.items() if any_begins(tests, entries)}
+        return {*self.needs, *further}
 
 
 @dataclass(frozen=True)
@@ -78,6 +89,7 @@ class Plan:
             if not is_in_gate and not any(suite.has(test) for suite in self.suites):
                 found.append(f"the test `{test}` belongs nowhere; add it to a suite")
         of_suites = [suite.tests + suite.each_version for suite in self.suites]
+        of_suites += [entries for suite in self.suites for entries in suite.some_need.values()]
         for entries in [*self.gate.values(), self.slow, *of_suites]:
             found += [f"no test begins with `{entry}`" for entry in unused(entries, tests)]
         for entries in [self.paths_for_no_suite, *(suite.paths for suite in self.suites)]:
@@ -97,6 +109,7 @@ def read() -> Plan:
             tests=tuple(fields.get("tests", [])),
             targets=tuple(fields.get("targets", [])),
             needs=tuple(fields.get("needs", [])),
+            some_need={target: tuple(tests) for target, tests in fields.get("some_need", {}).items()},
             paths=tuple(fields.get("paths", [])),
             long=fields.get("long", False),
             each_version=tuple(fields.get("each_version", [""])),

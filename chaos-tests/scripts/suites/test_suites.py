@@ -19,7 +19,7 @@ paths = {for_no_suite = ["docs/", "verdicts.txt"]}
 [suites]
 cluster = {tests = ["stories cluster::"], paths = ["raft/"]}
 api = {tests = ["program sign_on::"], paths = ["api/", "docs/api.md"]}
-long = {long = true, tests = [""], each_version = ["stories cluster::"]}
+long = {long = true, tests = [""], each_version = ["stories cluster::"], needs = ["setup"], some_need.lab = ["stories "]}
 """
 TESTS = ["stories cluster::restart", "stories cluster::join", "program sign_on::a", "program apply::a"]
 
@@ -94,6 +94,11 @@ class Suites(unittest.TestCase):
             [line.split(maxsplit=2) for line in Judge(self.plan).versions(suite, self.known)],
             [["1.0.0", earlier, kept], ["1.1.0", history.head(), repeated], ["1.1.0", history.head(), added]],
         )
+
+    def test_a_lab_is_prepared_only_for_the_tests_that_need_it(self) -> None:
+        suite = self.plan.suite("long")
+        self.assertEqual(suite.needs_of({"program long::a"}), {"setup"})
+        self.assertEqual(suite.needs_of({"program long::a", "stories cluster::long::b"}), {"setup", "lab"})
 
     def test_a_verdict_on_an_unknown_commit_does_not_count(self) -> None:
         self.known.add(self.plan.suite("api"), Verdict("api", True, "0123456789", 1, WHOLE))
