@@ -144,6 +144,7 @@ features! {
     /// A machine that was accepted by a rule, or was expected, does not count against the limit of discoveries a minute.
     UncountedAcceptances = 8,
     /// A machine that cleans up for a nested workflow after a cancel also cleans up for the workflows around it.
+    /// A second cancel adds no steps.
     OuterCleanup = 8,
 }
 

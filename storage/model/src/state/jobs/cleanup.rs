@@ -77,10 +77,22 @@ impl State {
             let steps = always.max(first)..block.until;
             outermost.cleanup.extend(steps.filter(is_its));
         }
-        let mut failure = failure.filter(|it| !it.cleanup.is_empty())?;
+        let mut failure = failure?;
+        failure.cleanup.retain(|step| self.may_clean_up(run, *step));
         failure.cleanup.sort_unstable();
         failure.cleanup.dedup();
-        Some(failure)
+        Some(failure).filter(|it| !it.cleanup.is_empty())
+    }
+
+    /// A cancel of the whole job adds no step for a machine that was cancelled before. That one may stand in `always`
+    /// only to do a step with `one` for other machines.
+    fn may_clean_up(&self, run: &Run, step: usize) -> bool {
+        match &run.failure {
+            Some(earlier) if earlier.phase == RunPhase::Cancelled => {
+                earlier.cleanup.contains(&step) || !self.supports(Feature::OuterCleanup)
+            }
+            _ => true,
+        }
     }
 
     /// Whether a machine would do a step of `always` that destroys data, if it were cancelled now.

@@ -245,3 +245,24 @@ fn from_schema_8_a_machine_that_cleans_up_for_a_nested_workflow_does_so_for_the_
         assert_eq!(of_m2.join(" "), expected, "schema {schema}");
     }
 }
+
+#[test]
+fn a_cancel_of_the_job_adds_no_clean_up_for_a_machine_that_was_cancelled_before_it_began() {
+    let mut world = rack(2);
+    let steps = json!([{"task": "drain", "at_once": 1}]);
+    let always = json!([{"task": "tell", "one": true}, {"task": "undrain"}]);
+    world.put(
+        "workflow",
+        json!({"name": "inner", "steps": steps, "always": always}),
+    );
+    let steps = json!([{"workflow": "inner"}]);
+    world.put(
+        "workflow",
+        json!({"name": "outer", "steps": steps, "always": [{"task": "unmute"}]}),
+    );
+    world.order("outer");
+    world.steer(Cancel, &["m2"]);
+    world.steer(Cancel, &[]);
+    assert_eq!(world.play("m1 m2"), "tell:m1 undrain:m1 unmute:m1");
+    world.shows("cancelled: cancelled cancelled");
+}
