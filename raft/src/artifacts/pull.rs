@@ -207,7 +207,13 @@ async fn pull(
                 .await?;
             progress.send_replace(Progress::Written(written));
         }
-        if written > written_before {
+        if written > written_before && written < size {
+            // Meanwhile other nodes may have joined, or got the file.
+            for other in sources(node, None) {
+                if other != peer && !peers.contains(&other) {
+                    peers.push_back(other);
+                }
+            }
             peers.push_back(peer);
         }
     }

@@ -3,10 +3,10 @@
 use std::fs;
 use std::time::Duration;
 
-use anyhow::{Result, ensure};
+use anyhow::{Result, anyhow, ensure};
 use muster_chaos::faults::slow_link::SlowLink;
 use muster_chaos::lab::cluster::Cluster;
-use muster_chaos::lab::content;
+use muster_chaos::lab::{content, wait_until};
 use serde_json::{Value, json};
 
 use crate::{TIMEOUT, curl, wait_finding, with_logs};
@@ -83,6 +83,40 @@ fn replacing_all_nodes_one_by_one_loses_no_image() -> Result<()> {
             &[&format!("{}/artifacts/{PATH}", new.boot_url())],
         )?;
         ensure!(served == image(), "the image has changed");
+        Ok(())
+    })
+}
+
+#[test]
+#[ignore = "needs the lab"]
+fn a_download_goes_on_from_a_node_that_has_joined_since_the_copying_began() -> Result<()> {
+    let (mut cluster, _links) = old_nodes(1)?;
+    join(&mut cluster)?;
+    let url = format!("{}/artifacts/{PATH}", cluster.node(1).boot_url());
+    // The copying begins at the latest with this request.
+    curl(cluster.node(1).host(), &["--range", "0-0", &url])?;
+    join(&mut cluster)?;
+    with_logs(&cluster, || {
+        let in_lab = |name| cluster.lab().dir().join(name).display().to_string();
+        let (file, received) = (in_lab("image"), in_lab("received"));
+        let upload = ["artifacts", "upload", &file, "--path", "images/copy.img"];
+        cluster.node(2).cli(&upload)?.ok()?;
+
+        let copying = cluster.node(1);
+        std::thread::scope(|scope| {
+            let download = scope.spawn(|| curl(copying.host(), &["--output", &received, &url]));
+            wait_until("the download to begin", TIMEOUT, || {
+                Ok(fs::metadata(&received).ok().filter(|file| file.len() > 0))
+            })?;
+            cluster.node(0).kill()?;
+            download
+                .join()
+                .map_err(|_| anyhow!("the download has panicked"))?
+        })?;
+        ensure!(
+            fs::read_to_string(&received)? == image(),
+            "the image has changed"
+        );
         Ok(())
     })
 }
