@@ -164,6 +164,8 @@ pub struct Dhcp {
     link: Ipv4Addr,
     /// The address that the client has requested and not yet released, and its server.
     requested: Option<(Ipv4Addr, Ipv4Addr)>,
+    /// The address that it has released last, and its server.
+    released: Option<(Ipv4Addr, Ipv4Addr)>,
 }
 
 impl Dhcp {
@@ -183,6 +185,7 @@ impl Dhcp {
             relay,
             link,
             requested: None,
+            released: None,
         })
     }
 
@@ -201,11 +204,20 @@ impl Dhcp {
         self.release().await
     }
 
+    /// Releases the last address, even if it was released before. A RELEASE may be lost, and a slow node may read its
+    /// copy of the REQUEST only afterwards.
+    pub async fn finish(mut self) -> io::Result<()> {
+        tokio::time::sleep(PATIENCE).await;
+        self.requested = self.requested.or(self.released);
+        self.release().await
+    }
+
     /// Releases the address, if the client may have one. If this message is lost, the lease expires by itself.
-    pub async fn release(&mut self) -> io::Result<()> {
+    async fn release(&mut self) -> io::Result<()> {
         let Some((address, server)) = self.requested.take() else {
             return Ok(());
         };
+        self.released = Some((address, server));
         let mut release = self.message(MessageType::Release, rand::random());
         release.set_ciaddr(address);
         let options = release.opts_mut();

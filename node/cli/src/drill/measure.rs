@@ -121,14 +121,19 @@ impl Measuring {
     pub async fn end(self) -> (BTreeMap<String, Vec<Attempt>>, u64) {
         self.stop.cancel();
         let mut all = BTreeMap::new();
+        let mut dhcp_client = None;
         for (name, task) in self.tasks {
             let (client, attempts) = task.await.ok().unzip();
             all.insert(name, attempts.unwrap_or_default());
-            if let Some(Prober::Dhcp(mut dhcp)) = client {
-                let _ = dhcp.release().await;
+            if let Some(Prober::Dhcp(dhcp)) = client {
+                dhcp_client = Some(dhcp);
             }
         }
-        (all, millis(self.begun.elapsed()))
+        let length = millis(self.begun.elapsed());
+        if let Some(dhcp) = dhcp_client {
+            let _ = dhcp.finish().await;
+        }
+        (all, length)
     }
 }
 
