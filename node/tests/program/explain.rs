@@ -49,7 +49,7 @@ static PEMS: LazyLock<[(String, String); 2]> = LazyLock::new(|| {
 });
 
 /// The fields that a new object needs and a stored one keeps.
-const SECRETS: [&str; 2] = ["secret", "private_key"];
+const SECRETS: [&str; 3] = ["secret", "private_key", "tsig_secret"];
 
 fn ask(dir: &Path, request: &str) -> Value {
     let request = PEMS.iter().fold(request.to_owned(), |text, (short, real)| {
@@ -94,6 +94,15 @@ fn fitting_driver(name: &str, value: &Value) -> Option<Value> {
     }
 }
 
+/// Gives a zone the other fields that it needs to publish, if this value of the field `name` asks for them.
+fn fit_publishing(zone: &mut Value, name: &str, value: &Value) {
+    if name == "tsig_secret" || (name == "update_servers" && value.get(0).is_some()) {
+        zone["update_servers"] = json!(["192.0.2.53"]);
+        zone["tsig_key"] = "lab".into();
+        zone["tsig_secret"] = "c2VjcmV0".into();
+    }
+}
+
 /// A valid object, and a map in it whose fields are checked.
 struct Sample<'a> {
     dir: &'a Path,
@@ -112,6 +121,13 @@ impl Sample<'_> {
         let mut object = self.object.clone();
         if self.kind == ObjectKind::PowerDriver {
             object = fitting_driver(name, value).unwrap_or(object);
+        }
+        if self.kind == ObjectKind::Zone {
+            fit_publishing(&mut object, name, value);
+        }
+        if (self.pointer.as_str(), name) == ("/relay_interfaces/0", "interface_id") {
+            // It needs one of its two fields.
+            object["relay_interfaces"][0]["link_address"] = "fe80::2".into();
         }
         if self.pointer == "/bmc"
             && matches!(
