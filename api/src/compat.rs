@@ -8,6 +8,7 @@ use axum::http::{HeaderMap, Method, StatusCode, header};
 use axum::middleware::Next;
 use axum::response::Response;
 use muster_site::compat::{adapt_bootenv, adapt_content, items_of};
+use muster_storage::Feature;
 use muster_storage::model::Content;
 use muster_types::{Code, Problem};
 use serde_json::Value;
@@ -57,17 +58,20 @@ fn adapt_claim(claim: &mut Value) {
     }
 }
 
-/// Makes content fit a cluster whose schema has neither purposes nor `locks_profile`. Returns a warning for each of
-/// the two that it had.
-pub fn remove_newer_fields(content: &mut Content) -> Vec<String> {
+/// Makes content fit the schema of a cluster. Returns a warning for each ability that it loses.
+pub fn remove_newer_fields(content: &mut Content, schema: u16) -> Vec<String> {
+    let had_disk_fields = !Feature::DiskStates.is_in(schema) && content.fit_schema_8();
     let (mut had_purposes, mut had_locks) = (false, false);
-    for param in &mut content.declares {
-        had_purposes |= param.purpose.take().is_some();
-    }
-    for task in &mut content.tasks {
-        had_locks |= std::mem::take(&mut task.locks_profile);
+    if !Feature::MachineUses.is_in(schema) {
+        for param in &mut content.declares {
+            had_purposes |= param.purpose.take().is_some();
+        }
+        for task in &mut content.tasks {
+            had_locks |= std::mem::take(&mut task.locks_profile);
+        }
     }
     let losses = [
+        had_disk_fields.then_some("declare what it does with disks yet"),
         had_purposes.then_some("mark machines as in use yet"),
         had_locks.then_some("lock profiles yet, so run its jobs one at a time"),
     ];

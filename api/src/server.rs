@@ -7,11 +7,13 @@ mod balancers;
 mod certificate;
 mod client_limit;
 mod header_timeout;
+mod limited_body;
 mod linger;
 
 pub use balancers::client_address;
 pub(crate) use client_limit::REFUSED;
 pub use client_limit::{ClientLimit, ClientPermit};
+pub use limited_body::{BodyError, read_limited};
 pub use linger::Linger;
 
 use std::io;

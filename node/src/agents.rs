@@ -268,7 +268,11 @@ fn peer_of(request: &Request) -> Option<IpAddr> {
 }
 
 async fn read<T: DeserializeOwned>(request: Request, most: usize) -> Result<T, Refusal> {
-    let body = timeout(PATIENCE.1, axum::body::to_bytes(request.into_body(), most)).await;
+    let body = timeout(
+        PATIENCE.1,
+        muster_api::server::read_limited(request.into_body(), most),
+    )
+    .await;
     body.ok()
         .and_then(|it| serde_json::from_slice(&it.ok()?).ok())
         .ok_or_else(Refusal::malformed)

@@ -136,11 +136,12 @@ mod tests {
     /// Commands install it by themselves, also in a cluster that is upgraded and not finalized.
     #[test]
     fn built_in_content_of_the_last_release_needs_no_newer_schema() {
-        for content in Catalog::built_in().unwrap().iter() {
+        for mut content in Catalog::built_in().unwrap().iter().cloned() {
+            content.fit_schema_8();
             let is_later =
                 ["kubernetes", "pools", "proxmox-ve", "talos"].contains(&content.name.as_str());
             assert!(
-                muster_model::schema::needs(content) <= if is_later { 8 } else { 5 },
+                muster_model::schema::needs(&content) <= if is_later { 8 } else { 5 },
                 "{}",
                 content.name
             );

@@ -115,7 +115,7 @@ pub fn declared_format(template: &str) -> Option<&str> {
 
 /// Whether a text without a declared format is a kickstart file.
 pub fn looks_like_kickstart(text: &str) -> bool {
-    text.lines().any(|line| line.trim() == kickstart::END)
+    text.lines().any(|line| line.trim() == kickstart::END) || kickstart::has_typical_commands(text)
 }
 
 fn check_json(text: &str) -> Result<(), AnswerFault> {

@@ -168,8 +168,7 @@ impl Schemas {
         }
         if measured.validator.is_valid(&value) {
             return match measured.schema["format"].as_str() {
-                Some(LAYOUT_FORMAT) => StorageLayout::read(&value)
-                    .map(drop)
+                Some(LAYOUT_FORMAT) => StorageLayout::check(&value)
                     .map_err(|problems| (field.to_owned(), problems.join("; "))),
                 _ => Ok(()),
             };

@@ -12,6 +12,7 @@ mod dhcp;
 mod digests;
 mod impact;
 mod install_params;
+mod newer_params;
 mod param_typos;
 mod ratcheting;
 mod records;
@@ -27,6 +28,7 @@ pub use check::check_all;
 pub use content::{all_deleted, unpacked};
 pub use digests::Digests;
 pub use impact::{Proposed, hurts, subnet6_asks_nodes, told_of_hurts};
+pub use newer_params::check_param_is_current;
 pub use param_typos::misspelt_params;
 pub use seal::{
     Sealing, open_headers, open_secret, open_value, reseal, resealed, sealed_for_key, sealing,

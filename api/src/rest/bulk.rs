@@ -75,7 +75,10 @@ async fn change<C: Change>(
         path: format!("{ROOT}/bulk/{}/{}", resource.plural(), C::VERB),
         action: C::action(resource, body)?,
         force,
-        spared_marks: spared_marks(&condition, &selector),
+        spared_marks: [MAINTENANCE, RETIRED]
+            .into_iter()
+            .filter(|mark| condition.skips(mark))
+            .collect(),
         until: Instant::now() + WORK_TIME,
         pending: Vec::new(),
         planned: 0,
@@ -124,15 +127,6 @@ async fn change<C: Change>(
     }
     work.write_pending().await;
     Ok(Json(work.answer.result(&app)))
-}
-
-/// The marks whose machines a request leaves out. One that only names its machines leaves out none.
-fn spared_marks(condition: &Condition, selector: &Selector) -> Vec<&'static str> {
-    let text = selector.r#where.as_deref().unwrap_or_default();
-    let marks = [MAINTENANCE, RETIRED].into_iter();
-    marks
-        .filter(|mark| !condition.is_empty() && !lifecycle::asks_for(mark, text))
-        .collect()
 }
 
 /// Refuses a `label` that may mean two sets of objects.

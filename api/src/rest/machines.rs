@@ -18,5 +18,6 @@ pub mod power;
 pub mod redfish;
 pub mod rename;
 pub mod secrets;
+pub mod skipped;
 pub mod storage;
 pub mod unknown;

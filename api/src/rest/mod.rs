@@ -93,6 +93,7 @@ pub(crate) fn handlers() -> Handlers {
         machines::installs::bind,
         machines::power::bind,
         machines::bios::bind,
+        machines::skipped::bind,
         machines::storage::bind,
         machines::interfaces::bind,
         machines::bmc_check::bind,

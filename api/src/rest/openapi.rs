@@ -125,7 +125,7 @@ fn tag(route: &Route) -> &str {
         "dhcp" => "leases",
         "setup" => "subnets",
         "boot" | "boots" | "discovered" | "hosts" | "import" | "marks" | "deleted-secrets"
-        | "unknown-machines" => "machines",
+        | "skipped-machines" | "unknown-machines" => "machines",
         "built-in" => "content",
         "pooled" | "pool-usage" => "claims",
         "exec" => "jobs",

@@ -3,7 +3,6 @@
 mod flags;
 
 use muster_storage::model::Status;
-use muster_types::lifecycle::asks_for;
 use serde_json::{Value, json};
 
 use crate::common::Api;
@@ -140,23 +139,34 @@ async fn maintenance_can_be_permitted_without_retirement() {
     }
 }
 
-#[test]
-fn only_a_condition_that_asks_for_them_reaches_machines_in_maintenance() {
-    for asks in [
-        "status=maintenance",
-        "(labels.rack=r1) and (status in (failed, \"maintenance\"))",
-        "maintenance.by=ana",
+#[tokio::test]
+async fn only_a_condition_that_asks_for_them_reaches_machines_in_maintenance() {
+    let api = Api::with_machines(1).await;
+    bulk(&api, "bulk/machines/maintenance", "name=m1", json!({})).await;
+    for (condition, asks) in [
+        ("status=maintenance", true),
+        (
+            "(labels.rack=r1) and (status in (failed, \"maintenance\"))",
+            true,
+        ),
+        ("maintenance.by=ana", true),
+        ("maintenance!=null", true),
+        ("status!=installed", false),
+        ("status!=maintenance", false),
+        ("not maintenance", false),
+        ("retired or labels.rack=r1", false),
+        ("labels.status=maintenance", false),
+        ("labels.team=\"operations and maintenance\"", false),
+        ("name~maintenance*", false),
     ] {
-        assert!(asks_for("maintenance", asks), "{asks}");
-    }
-    for other in [
-        "status!=installed",
-        "status!=maintenance",
-        "not maintenance",
-        "retired or labels.rack=r1",
-        "labels.status=maintenance",
-        "name~maintenance*",
-    ] {
-        assert!(!asks_for("maintenance", other), "{other}");
+        let query = condition.replace(' ', "%20").replace('"', "%22");
+        let skipped = api
+            .get(&format!("/api/v1/skipped-machines?where={query}"))
+            .await;
+        assert_eq!(
+            column(&skipped.expect(200).json(), "machine"),
+            if asks { "" } else { "m1" },
+            "{condition}"
+        );
     }
 }

@@ -40,6 +40,7 @@ mod idempotency;
 mod impact;
 mod in_use;
 mod install_advice;
+mod install_guards;
 mod install_new;
 mod installs;
 mod interfaces;

@@ -77,8 +77,11 @@ pub const STATUS_FLAG: &str = "status_flag";
 /// The steps of its boots, as permissions name them.
 pub const TIMELINE: &str = "timeline";
 
-/// What is on its OS disk.
+/// What is on the disks of its OS.
 pub const DISK: &str = "disk";
+
+/// What is on each of its disks.
+pub const DISKS: &str = "disks";
 
 /// Set while it is in maintenance.
 pub const MAINTENANCE: &str = "maintenance";
@@ -88,7 +91,7 @@ pub const RETIRED: &str = "retired";
 
 /// Fields of a machine that follow from its leases, its install and what it reports. Answers have them only on request,
 /// so that they neither change an ETag nor get into a file.
-pub const DERIVED: [(&str, &str); 16] = [
+pub const DERIVED: [(&str, &str); 17] = [
     (
         "address",
         "The address that its name stands for: a leased one, or else a reserved one",
@@ -126,7 +129,11 @@ pub const DERIVED: [(&str, &str); 16] = [
         STATUS_FLAG,
         "What its status does not say about its boot or job. Later versions may add values",
     ),
-    (DISK, "What is on its OS disk"),
+    (DISK, "What is on the disks of its OS"),
+    (
+        DISKS,
+        "What is on each disk that an install or an erase has had",
+    ),
     (MAINTENANCE, "Set while it is in maintenance"),
     (RETIRED, "Set if it is retired"),
 ];

@@ -8,29 +8,12 @@ use serde_json::json;
 use crate::bulk::{Bulk, BulkResult};
 use crate::endpoint::Needs::{OfKind, Right};
 use crate::endpoint::{Dry, Endpoint, get, post};
-use crate::fields::STATUS;
 use crate::machines::UUID;
 pub use crate::plan::{PlannedEffect, PlannedMachine};
 use crate::values::{Page, Time};
 
 /// Why a request for many machines skips one.
 pub const IN_MAINTENANCE: &str = "it is in maintenance";
-
-/// Whether a condition asks for a mark, `maintenance` or `retired`, as a field or as a status. Only then does a
-/// bulk action reach the machines that have it. A label with such a value does not count.
-pub fn asks_for(mark: &str, condition: &str) -> bool {
-    let spaced = condition
-        .replace(['(', ')', ',', '"', '\''], " ")
-        .replace('=', " = ");
-    let words = Vec::from_iter(spaced.split_whitespace());
-    let is_mark = |word: &&str| word.split(['.', '!']).next() == Some(mark);
-    let mut comparisons = words.split(|word| ["and", "or"].contains(&word.to_lowercase().as_str()));
-    comparisons.any(|comparison| match comparison {
-        [STATUS, "=" | "in", values @ ..] => values.iter().any(is_mark),
-        [field, ..] => is_mark(field),
-        [] => false,
-    })
-}
 
 endpoints! {
     /// Start or end the maintenance of the machines that a selector chooses, at most 256 in one call.
@@ -39,6 +22,9 @@ endpoints! {
     /// Retire the machines that a selector chooses, at most 256 in one call.
     pub const BULK_RETIRE_MACHINES: Endpoint<BulkResult, Bulk<RetireAll>> =
         post("/bulk/machines/retire", OfKind(Verb::Write)).dry(Dry::OwnAnswer);
+    /// The machines in maintenance, unless this condition asks for them. A client that acts on the matches one by one skips these.
+    pub const LIST_SKIPPED_MACHINES: Endpoint<Page<PlannedMachine>, (), SkippedQuery> =
+        get("/skipped-machines", Right(Verb::Read, Scope::MACHINES));
     /// The deleted machines whose secrets are still kept. The answer has only the names of the secrets.
     pub const LIST_DELETED_SECRETS: Endpoint<Page<DeletedSecrets>> = get("/deleted-secrets", Right(Verb::Read, Scope::MACHINES));
     /// Delete the kept secrets of deleted machines for good. The answer lists them.
@@ -82,9 +68,24 @@ pub struct SecretPurge {
 }
 
 words! {
-    /// What a disk has.
-    pub enum DiskContents from muster_model::DiskContents {
+    /// What the disks of an OS have.
+    pub enum DiskContents {
         Unknown = "unknown", Erased = "erased", PartlyWritten = "partly_written", Os = "os",
+    }
+}
+
+words! {
+    /// What a single disk has.
+    pub enum SingleDiskContents from muster_model::DiskContents {
+        Unknown = "unknown", Erased = "erased", PartlyWritten = "partly_written", Os = "os", Data = "data",
+    }
+}
+
+queries! {
+    /// The selector of an action.
+    pub struct SkippedQuery {
+        /// Its condition, as in a search.
+        pub r#where: Option<String> = "labels.rack=r1",
     }
 }
 
@@ -97,7 +98,7 @@ words! {
 }
 
 answers! {
-    /// What is on the OS disk of a machine.
+    /// What is on the disks of a machine's OS.
     pub struct DiskState {
         /// What it has.
         pub contents: DiskContents,
@@ -105,6 +106,22 @@ answers! {
         pub bootenv: Option<String> = "debian",
         /// Since when.
         pub since: Option<Time>,
+    }
+
+    /// What is on one disk of a machine.
+    pub struct SingleDisk {
+        /// Its serial.
+        pub serial: String = "S4EVNX0N",
+        /// What it has.
+        pub contents: SingleDiskContents,
+        /// The bootenv whose installer has written it.
+        pub bootenv: Option<String> = "debian",
+        /// Since when.
+        pub since: Option<Time>,
+        /// Whether the last install has chosen it for the OS.
+        pub system: bool = true,
+        /// Whether a storage layout keeps its data.
+        pub kept: bool = false,
     }
 
     /// Who has taken a machine out of service.

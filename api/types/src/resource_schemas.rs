@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 use crate::cluster::Node;
 use crate::fields::DERIVED;
 use crate::leases::Lease;
-use crate::lifecycle::{DiskState, ServiceNote, StatusFlag};
+use crate::lifecycle::{DiskState, ServiceNote, SingleDisk, StatusFlag};
 use crate::machines::Phase;
 use crate::objects::{
     InContent, OfArtifact, OfCertificate, OfMachine, OfMedium, OfUser, Stored, Usable,
@@ -66,6 +66,7 @@ pub fn searchable(resource: Resource) -> Value {
             json!({"type": "string", "examples": ["debian, attempt 1 of 3"]}),
             StatusFlag::json_schema(generator).to_value(),
             DiskState::json_schema(generator).to_value(),
+            json!({"type": "array", "items": SingleDisk::json_schema(generator).to_value(), "examples": [[{"serial": "S4EVNX0N", "contents": "os", "bootenv": "debian", "since": null, "system": true, "kept": false}]]}),
             ServiceNote::json_schema(generator).to_value(),
             ServiceNote::json_schema(generator).to_value(),
         ];

@@ -3,6 +3,8 @@ name: alma-10
 description: Installs AlmaLinux 10
 system: alma-10
 installs: true
+takes_layout: true
+confirms_install: true
 checks: el/checks
 kernel_args: '{% include "el/kernel-args" %}'
 files:

@@ -3,6 +3,8 @@ name: alma-9
 description: Installs AlmaLinux 9
 system: alma-9
 installs: true
+takes_layout: true
+confirms_install: true
 checks: el/checks
 kernel_args: '{% include "el/kernel-args" %}'
 files:

@@ -1,4 +1,4 @@
 name: alma-9
-version: 1.1.0
+version: 1.2.0
 description: Installs AlmaLinux 9
 requires: [common, el]

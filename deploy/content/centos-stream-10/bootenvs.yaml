@@ -3,6 +3,8 @@ name: centos-stream-10
 description: Installs CentOS Stream 10
 system: centos-stream-10
 installs: true
+takes_layout: true
+confirms_install: true
 checks: el/checks
 kernel_args: '{% include "el/kernel-args" %}'
 files:

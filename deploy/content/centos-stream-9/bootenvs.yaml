@@ -3,6 +3,8 @@ name: centos-stream-9
 description: Installs CentOS Stream 9
 system: centos-stream-9
 installs: true
+takes_layout: true
+confirms_install: true
 checks: el/checks
 kernel_args: '{% include "el/kernel-args" %}'
 files:

@@ -1,3 +1,3 @@
 name: common
-version: 1.4.1
+version: 1.5.0
 description: The params that all systems share, and the scripts that their installers run

@@ -66,7 +66,9 @@ schema:
       disks:
         if: {type: array}
         then: {items: {$ref: "#/$defs/disk"}}
-        else: {$ref: "#/$defs/disk"}
+        else:
+          if: {const: remaining}
+          else: {$ref: "#/$defs/disk"}
       count: {type: integer, minimum: 1}
       raid: {type: [integer, string]}
       lvm: {type: boolean}

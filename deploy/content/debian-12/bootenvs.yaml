@@ -3,6 +3,8 @@ name: debian-12
 description: Installs Debian 12 (bookworm)
 system: debian-12
 installs: true
+takes_layout: false
+confirms_install: true
 kernel_args: '{% include "debian/kernel-args" %}'
 checks: debian-12/checks
 files:

@@ -1,4 +1,4 @@
 name: debian-12
-version: 1.1.0
+version: 1.2.0
 description: Installs Debian 12 (bookworm)
 requires: [debian]

@@ -3,6 +3,8 @@ name: debian-13
 description: Installs Debian 13 (trixie)
 system: debian-13
 installs: true
+takes_layout: false
+confirms_install: true
 kernel_args: '{% include "debian/kernel-args" %}'
 checks: debian/checks
 files:

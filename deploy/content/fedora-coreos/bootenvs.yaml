@@ -3,6 +3,8 @@ name: fedora-coreos
 description: Installs Fedora CoreOS
 system: fedora-coreos
 installs: true
+takes_layout: false
+confirms_install: true
 checks: fedora-coreos/checks
 kernel_args: '{% include "fedora-coreos/kernel-args" %}'
 files:

@@ -3,6 +3,8 @@ name: fedora
 description: Installs Fedora
 system: fedora
 installs: true
+takes_layout: true
+confirms_install: true
 checks: el/checks
 kernel_args: '{% include "el/kernel-args" %}'
 files:

@@ -1,4 +1,4 @@
 name: fedora
-version: 1.1.0
+version: 1.2.0
 description: Installs Fedora
 requires: [common, el]

@@ -3,6 +3,8 @@ name: flatcar
 description: Installs Flatcar Container Linux
 system: flatcar
 installs: true
+takes_layout: false
+confirms_install: true
 checks: flatcar/checks
 kernel_args: '{% include "flatcar/kernel-args" %}'
 files:

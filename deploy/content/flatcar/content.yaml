@@ -1,4 +1,4 @@
 name: flatcar
-version: 1.1.0
+version: 1.2.0
 description: Installs Flatcar Container Linux
 requires: [common, ignition]

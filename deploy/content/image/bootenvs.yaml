@@ -24,3 +24,5 @@ files:
   - {path: passphrase, template: common/passphrase, https_only: true}
 checks: image/checks
 installs: true
+takes_layout: true
+confirms_install: true

@@ -3,6 +3,7 @@ name: erase
 description: Erases the disks that the order lists, by the method of param erase-method
 needs: [erase-method]
 destroys: true
+erases_disks: true
 runs_in: memory
 timeout_secs: 604800 # A week.
 script: |

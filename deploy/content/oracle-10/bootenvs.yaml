@@ -3,6 +3,8 @@ name: oracle-10
 description: Installs Oracle Linux 10
 system: oracle-10
 installs: true
+takes_layout: true
+confirms_install: true
 checks: el/checks
 kernel_args: '{% include "el/kernel-args" %}'
 files:

@@ -3,6 +3,8 @@ name: oracle-9
 description: Installs Oracle Linux 9
 system: oracle-9
 installs: true
+takes_layout: true
+confirms_install: true
 checks: el/checks
 kernel_args: '{% include "el/kernel-args" %}'
 files:

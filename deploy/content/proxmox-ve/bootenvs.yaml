@@ -3,6 +3,8 @@ name: proxmox-ve
 description: Installs Proxmox VE
 system: proxmox-ve
 installs: true
+takes_layout: false
+confirms_install: true
 kernel_args: '{% include "proxmox-ve/kernel-args" %}'
 checks: proxmox-ve/checks
 files:

@@ -1,4 +1,4 @@
 name: proxmox-ve
-version: 1.1.0
+version: 1.2.0
 description: Installs Proxmox VE 8.4 or 9
 requires: [common]

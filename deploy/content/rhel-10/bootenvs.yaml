@@ -3,6 +3,8 @@ name: rhel-10
 description: Installs Red Hat Enterprise Linux 10
 system: rhel-10
 installs: true
+takes_layout: true
+confirms_install: true
 checks: rhel-10/checks
 kernel_args: '{% include "el/kernel-args" %}'
 files:

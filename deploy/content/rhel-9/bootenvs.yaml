@@ -3,6 +3,8 @@ name: rhel-9
 description: Installs Red Hat Enterprise Linux 9
 system: rhel-9
 installs: true
+takes_layout: true
+confirms_install: true
 checks: rhel-9/checks
 kernel_args: '{% include "el/kernel-args" %}'
 files:

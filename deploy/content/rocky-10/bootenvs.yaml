@@ -3,6 +3,8 @@ name: rocky-10
 description: Installs Rocky Linux 10
 system: rocky-10
 installs: true
+takes_layout: true
+confirms_install: true
 checks: el/checks
 kernel_args: '{% include "el/kernel-args" %}'
 files:

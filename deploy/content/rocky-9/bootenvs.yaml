@@ -3,6 +3,8 @@ name: rocky-9
 description: Installs Rocky Linux 9
 system: rocky-9
 installs: true
+takes_layout: true
+confirms_install: true
 checks: el/checks
 kernel_args: '{% include "el/kernel-args" %}'
 files:

@@ -3,6 +3,7 @@ name: talos
 description: Installs Talos Linux
 system: talos
 installs: true
+takes_layout: false
 kernel_args: '{% include "talos/kernel-args" %}'
 checks: talos/checks
 files:

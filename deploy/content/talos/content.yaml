@@ -1,4 +1,4 @@
 name: talos
-version: 1.1.0
+version: 1.2.0
 description: Installs Talos Linux 1.12 or later
 requires: [common]

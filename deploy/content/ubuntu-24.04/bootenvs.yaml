@@ -3,6 +3,8 @@ name: ubuntu-24.04
 description: Installs Ubuntu Server 24.04
 system: ubuntu-24.04
 installs: true
+takes_layout: true
+confirms_install: true
 checks: ubuntu/checks
 kernel_args: '{% include "ubuntu/kernel-args" %}'
 files:

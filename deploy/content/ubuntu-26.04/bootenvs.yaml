@@ -3,6 +3,8 @@ name: ubuntu-26.04
 description: Installs Ubuntu Server 26.04
 system: ubuntu-26.04
 installs: true
+takes_layout: true
+confirms_install: true
 checks: ubuntu/checks
 kernel_args: '{% include "ubuntu/kernel-args" %}'
 files:

@@ -1,4 +1,4 @@
 name: ubuntu-26.04
-version: 1.1.0
+version: 1.2.0
 description: Installs Ubuntu Server 26.04
 requires: [common, ubuntu]

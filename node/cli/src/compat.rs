@@ -2,8 +2,10 @@
 //! wording of a message. The texts here are the released ones, so never reword them.
 
 use muster_client::Error as ClientError;
+use muster_model::Content;
 use muster_model::{HIDDEN, stored_texts};
 use muster_types::fields::PARTIAL;
+use muster_types::fields::{MAINTENANCE, STATUS};
 use muster_types::jobs::AttemptResult;
 use muster_types::writes::ObjectProblem;
 use muster_types::{Code, ProblemReason};
@@ -72,6 +74,45 @@ pub fn lacks_request(error: &ClientError) -> bool {
         return false;
     };
     *status == 404 && detail.starts_with("the path /api/")
+}
+
+/// Sends content packs. For a node of 0.7.0 it takes out the fields that it refuses.
+pub async fn send_content<T>(
+    content: &mut [Content],
+    send: impl AsyncFn(&[Content]) -> Result<T, ClientError>,
+) -> Result<T, ClientError> {
+    let answer = send(content).await;
+    let lacks_fields = matches!(&answer, Err(ClientError::Problem { code, .. }) if code == Code::UnknownField.word());
+    if lacks_fields
+        && content
+            .iter_mut()
+            .map(Content::fit_schema_8)
+            .filter(|had_any| *had_any)
+            .count()
+            > 0
+    {
+        return send(content).await;
+    }
+    answer
+}
+
+/// Whether a condition may ask for machines in maintenance. Nodes up to 0.7.0 cannot be asked that.
+pub fn may_ask_for_maintenance(condition: &str) -> bool {
+    let outside_quotes = condition
+        .split(['"', '\''])
+        .enumerate()
+        .filter(|(position, part)| position % 2 == 0 || *part == MAINTENANCE);
+    let spaced = String::from_iter(outside_quotes.map(|(_, part)| part))
+        .replace(['(', ')', ','], " ")
+        .replace('=', " = ");
+    let words = Vec::from_iter(spaced.split_whitespace());
+    let is_mark = |word: &&str| word.split(['.', '!']).next() == Some(MAINTENANCE);
+    let mut comparisons = words.split(|word| ["and", "or"].contains(&word.to_lowercase().as_str()));
+    comparisons.any(|comparison| match comparison {
+        [STATUS, "=" | "in", values @ ..] => values.iter().any(is_mark),
+        [field, ..] => is_mark(field),
+        [] => false,
+    })
 }
 
 /// Whether a node is too old to know this field of a request.

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use muster_client::{Call, Error as ClientError};
 use muster_model::Settings;
 use muster_model::state::MachineStatus;
+use muster_types::fields::DISKS;
 use muster_types::health::MachineHealth;
 use muster_types::lifecycle::{DiskContents, DiskState, StatusFlag};
 use muster_types::machines::{Install, Lock, Phase};
@@ -193,17 +194,30 @@ pub async fn fields<A, B, Q>(
     further: &[&str],
 ) -> Result<Vec<Value>, Error> {
     let search: Call = search.cast();
-    let with = |fields: &[&str]| {
-        search
-            .clone()
-            .query("fields", [fields, further].concat().join(","))
+    let mut wanted = [&[FIELDS, STATUS_FIELDS], further].concat();
+    let ask = async |wanted: &[&str]| {
+        pages(
+            context,
+            search.clone().query("fields", wanted.join(",")),
+            None,
+        )
+        .await
     };
-    let mut machines = match pages(context, with(&[FIELDS, STATUS_FIELDS]), None).await {
-        Err(Error::Api(ClientError::Problem {
-            status: 400 | 422, ..
-        })) => pages(context, with(&[FIELDS]), None).await?,
-        machines => machines?,
-    };
+    let mut answer = ask(&wanted).await;
+    // Older nodes refuse the fields that they do not know: 0.7.0 the first of these, and 0.6.0 both.
+    for newer in [DISKS, STATUS_FIELDS] {
+        let is_refused = matches!(
+            answer,
+            Err(Error::Api(ClientError::Problem {
+                status: 400 | 422,
+                ..
+            }))
+        );
+        if is_refused && wanted.extract_if(.., |field| *field == newer).count() > 0 {
+            answer = ask(&wanted).await;
+        }
+    }
+    let mut machines = answer?;
     for machine in machines.iter_mut().filter_map(Value::as_object_mut) {
         machine.retain(|_, value| !value.is_null());
     }

@@ -366,7 +366,7 @@ impl Reader {
         record.enter_export(&format!("machine {name}"), &IDLE, &mut import.report);
         let mut draft = Draft::new(&name, record.text("Description"), &record.place);
         let mut controller = Controller::new();
-        draft.machine.params = self.params(import, &mut record, &mut controller);
+        draft.machine.params = self.params(import, &mut record, &mut controller).into();
         let report = &mut import.report;
         for text in record.texts("HardwareAddrs") {
             if let Some(mac) = site::mac(&text, &record.place, report) {

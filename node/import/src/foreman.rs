@@ -301,7 +301,7 @@ fn host(import: &mut Import<'_>, mut record: Record, groups: &Groups) {
     let mut own = params(import, record.records("all_parameters"));
     own.retain(|name, value| inherited.get(name) != Some(&*value));
     own.extend(params(import, record.records("parameters")));
-    draft.machine.params = own;
+    draft.machine.params = own.into();
 
     let report = &mut import.report;
     let is_ordered = record.flag("build") == Some(true);

@@ -254,7 +254,7 @@ async fn method_refusal(target: &Target, method: &Method, body: Incoming) -> Opt
 
 /// Reads a body and drops it. With unread bytes, the connection could be reset before the client has its answer.
 pub(super) async fn body_refusal(body: Body) -> Option<Response> {
-    match timeout(IDLE, axum::body::to_bytes(body, POSTED_MAX)).await {
+    match timeout(IDLE, muster_api::server::read_limited(body, POSTED_MAX)).await {
         Ok(Ok(_)) => None,
         Ok(Err(_)) => {
             let problem = format!("the body can have at most {POSTED_MAX} bytes");

@@ -13,7 +13,7 @@ use std::time::{Duration, Instant};
 use muster_api::{App, Shared, audit};
 use muster_raft::{Cluster, Error};
 use muster_site::unknown_machines::{BootRequest, Sighting, is_unknown};
-use muster_storage::model::{Bootenv, Seen, Step};
+use muster_storage::model::{Bootenv, CONFIRM_INSTALL, Seen, Step};
 use muster_storage::{Command, State, Timestamp};
 use muster_types::cluster::SYNTHETIC;
 use parking_lot::{Mutex, MutexGuard};
@@ -296,7 +296,7 @@ async fn run(
             next = noted.recv() => {
                 let Some(next) = next else { break };
                 // The next attempt of an install depends on it.
-                let urgent = matches!(next.seen.step, Step::Kernel { .. });
+                let urgent = matches!(next.seen.step, Step::Kernel { .. }) || confirms_install(&next.seen);
                 waiting.take(next);
                 if !urgent {
                     continue;
@@ -378,10 +378,11 @@ impl Waiting {
     }
 
     /// Drops the first facts, which may be written already: a missing fact is better than one that is there twice. But a
-    /// booted agent cannot enroll without the fact of its script, so those are tried again.
+    /// booted agent cannot enroll without the fact of its script, so those are tried again. So is the confirmation
+    /// of an install, without which a selector would not retry it.
     fn drop_in_doubt(&mut self, count: usize) {
         let later = self.facts.split_off(count.min(self.facts.len()));
-        self.facts.retain(|seen| matches!(&seen.step, Step::Script { boots, attempt: None, .. } if !Bootenv::is_built_in(boots)));
+        self.facts.retain(|seen| confirms_install(seen) || matches!(&seen.step, Step::Script { boots, attempt: None, .. } if !Bootenv::is_built_in(boots)));
         metrics::facts_dropped(count.saturating_sub(self.facts.len()));
         self.facts.extend(later);
     }
@@ -403,6 +404,10 @@ impl Waiting {
             }
         }
     }
+}
+
+fn confirms_install(seen: &Seen) -> bool {
+    matches!(&seen.step, Step::File { path } if path == CONFIRM_INSTALL)
 }
 
 #[cfg(test)]

@@ -108,7 +108,7 @@ pub(super) async fn read_body(
     most: usize,
     patience: Duration,
 ) -> Result<Bytes, Response> {
-    match timeout(patience, axum::body::to_bytes(body, most)).await {
+    match timeout(patience, muster_api::server::read_limited(body, most)).await {
         Ok(Ok(body)) => Ok(body),
         Ok(Err(_)) => Err(too_long(most)),
         Err(_) => Err(refusal(

@@ -1,6 +1,6 @@
 //! The URL layout: what a path means. The same for HTTP and TFTP.
 
-use muster_storage::model::{Mac, Sha256, machine_of_iso_path};
+use muster_storage::model::{CONFIRM_INSTALL, Mac, Sha256, machine_of_iso_path};
 use uuid::Uuid;
 
 use super::names::{self, Config, Named};
@@ -56,6 +56,8 @@ pub enum Target {
         /// The machine's token, from `?token=` or from `/machines/UUID/t/TOKEN/PATH`. The second form is for clients
         /// that append names to a base URL.
         token: Option<String>,
+        /// Whether an installer asks by this request if it may write to the disks.
+        confirms_install: bool,
     },
     /// `/machines/UUID/report`
     Report {
@@ -123,6 +125,10 @@ impl Target {
                     path => Self::File {
                         machine,
                         path: path.to_owned(),
+                        confirms_install: token.is_some()
+                            && query.is_some_and(|query| {
+                                CONFIRM_INSTALL.split_once('?') == Some((path, query))
+                            }),
                         token,
                     },
                 })
@@ -380,6 +386,7 @@ mod tests {
                 machine,
                 path: "a/hello.cfg".to_owned(),
                 token: token.map(str::to_owned),
+                confirms_install: false,
             })
         };
         let report = |token: Option<&str>| {

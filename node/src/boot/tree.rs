@@ -245,6 +245,7 @@ impl Tree {
                 machine,
                 path,
                 token,
+                ..
             } => Box::pin(self.file(*machine, path, token.as_deref(), client)).await,
             Target::Loader { name } => Box::pin(self.loader(name, client)).await,
             Target::Medium { name, path, sha256 } => {

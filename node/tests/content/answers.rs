@@ -228,12 +228,19 @@ fn a_hook_for_one_family_does_not_reach_the_others() {
 fn an_own_kickstart_that_never_reports_gets_a_warning() {
     let site = Site::start();
     site.replace(machine(&VALUES.base));
-    for (command, warns) in [
-        ("true", true),
-        ("curl -d '' {{ machine.url }}/report?status=done", false),
+    for (contents, warns) in [
+        ("%post\ntrue\n%end", true),
+        (
+            "liveimg --url=http://images.example.org/root.tar\nautopart\nreboot",
+            true,
+        ),
+        (
+            "%post\ncurl -d '' {{ machine.url }}/report?status=done\n%end",
+            false,
+        ),
     ] {
         let objects = json!([
-            {"kind": "template", "name": "own", "contents": format!("%post\n{command}\n%end")},
+            {"kind": "template", "name": "own", "contents": contents},
             {"kind": "bootenv", "name": "own", "system": "rocky-9", "installs": true, "files": [{"path": "ks.cfg", "template": "own"}]},
         ]);
         site.operator().apply(&objects.to_string());

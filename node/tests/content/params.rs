@@ -270,6 +270,23 @@ fn no_proxy_exempts_hosts_domains_and_networks() {
     }
 }
 
+#[test]
+#[ignore = "needs the lab"]
+fn a_long_no_proxy_list_is_rendered_within_the_limits() {
+    let site = Site::start();
+    let hosts = (0..1500).map(|number| format!("host{number}.example.org"));
+    let entries = Vec::from_iter(hosts.chain((0..250).map(|number| format!("10.{number}.0.0/16"))));
+    site.replace(machine(
+        &json!({"http-proxy": "http://proxy.example.org", "no-proxy": entries}),
+    ));
+    let exempt = site.evaluate("{% set medium = {'system': 'a', 'mirror': 'http://10.249.0.1'} %}{% include 'common/apt-exempt-hosts' %}");
+    assert!(
+        exempt.starts_with("10.249.0.1,host0.example.org,"),
+        "{exempt}"
+    );
+    assert_eq!(exempt.split(',').count(), 1501);
+}
+
 pub fn example_certificate() -> &'static str {
     let mut declared = CATALOG.get("common").unwrap().declares.iter();
     let param = declared

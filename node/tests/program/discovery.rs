@@ -171,12 +171,25 @@ fn a_stranger_gets_no_secure_param() {
 #[test]
 fn a_report_that_is_too_large_is_told_the_limit() {
     let (desk, site) = site();
-    let report = json!({"mac": MAC, "hardware": {"model": "x".repeat(128 << 10)}});
+    // The sockets cannot hold this much, so curl is still sending when the node has seen enough.
+    let report = json!({"mac": MAC, "hardware": {"model": "x".repeat(12 << 20)}});
     fs::write(desk.path("report"), report.to_string()).unwrap();
     let url = format!("{}/agent/v1/report", site.url);
-    let answer = curl(&desk, &["-d", "@report", "-w", "%{http_code}", &url]);
+    let answer = curl(
+        &desk,
+        &[
+            "-d",
+            "@report",
+            "-H",
+            "Expect:",
+            "-w",
+            "%{http_code} of %{size_upload}",
+            &url,
+        ],
+    );
     assert!(
-        answer.contains("at most 131072 bytes") && answer.ends_with("413"),
+        answer.contains("at most 131072 bytes")
+            && answer.ends_with(&format!("413 of {}", report.to_string().len())),
         "{answer}"
     );
 }

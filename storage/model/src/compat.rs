@@ -6,7 +6,7 @@
 pub(crate) mod added_steps;
 pub mod stored_texts;
 
-use crate::State;
+use crate::{Content, State};
 
 macro_rules! features {
     ($($(#[$about:meta])* $name:ident = $schema:literal,)*) => {
@@ -146,12 +146,35 @@ features! {
     /// A machine that cleans up for a nested workflow after a cancel also cleans up for the workflows around it.
     /// A second cancel adds no steps.
     OuterCleanup = 8,
+    /// A group of a storage layout can take the remaining disks.
+    RemainingDisks = 9,
+    /// Each disk has a state, and a release must erase all disks that may have its holder's data.
+    DiskStates = 9,
+    /// A machine with a pending install cannot take the MAC of an installed one.
+    GuardedMacs = 9,
+    /// `machine.has_controller` is false for a power step that Wake-on-LAN cannot do.
+    WakeOnlySteps = 9,
 }
 
 impl State {
     /// Whether the schema of the cluster has a feature.
     pub fn supports(&self, feature: Feature) -> bool {
         feature.is_in(self.schema())
+    }
+}
+
+impl Content {
+    /// Removes the fields of schema 9, and returns whether it had any. Nodes know defaults for the built-in packs.
+    pub fn fit_schema_8(&mut self) -> bool {
+        let mut had_any = false;
+        for bootenv in &mut self.bootenvs {
+            had_any |= bootenv.takes_layout.take().is_some()
+                | std::mem::take(&mut bootenv.confirms_install);
+        }
+        for task in &mut self.tasks {
+            had_any |= task.erases_disks.take().is_some();
+        }
+        had_any
     }
 }
 

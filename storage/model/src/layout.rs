@@ -4,12 +4,15 @@
 //! sizes, and [`StoragePlan::assign_disks`] tries the plan on the disks of a machine.
 
 mod assignment;
+mod mount_options;
 mod plan;
 mod size;
 mod validation;
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
+
+use crate::schema;
 
 pub use assignment::GroupDisks;
 pub use plan::{DiskSelector, GroupPlan, PartitionPlan, PartitionRole, StoragePlan, VolumePlan};
@@ -20,6 +23,9 @@ pub const INSTALL_STORAGE: &str = "install-storage";
 
 /// The `format` in the schema of the param.
 pub const LAYOUT_FORMAT: &str = "storage-layout";
+
+/// The value of `disks` that takes those which no other group has.
+pub const REMAINING_DISKS: &str = "remaining";
 
 /// A layout that is valid in itself. Whether it fits a machine shows only in its plan.
 #[derive(Clone, Debug)]
@@ -103,6 +109,13 @@ impl StorageLayout {
         } else {
             Err(problems)
         }
+    }
+
+    /// As [`StorageLayout::read`] for a value that is being written, which must also keep the limits of newer versions.
+    pub fn check(value: &Value) -> Result<(), Vec<String>> {
+        // Without `install-disk` there may be no plan yet. The request of an install checks it again.
+        let plan = Self::read(value)?.and_then(|layout| layout.plan(None, schema::CURRENT).ok());
+        plan.map_or(Ok(()), |plan| plan.within_limits().map(drop))
     }
 
     /// The layout that a value of the param `install-layout` stands for, with a root archive.

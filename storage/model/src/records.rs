@@ -17,6 +17,7 @@ mod applied;
 mod bmc_change;
 mod claim;
 mod discovery;
+mod disk_states;
 mod hardware;
 mod health;
 mod install;
@@ -42,6 +43,7 @@ pub use claim::{
 pub use discovery::{
     Discovered, DiscoveryReport, FormerMark, HardwareChange, Inventory, MarkSelection, Tally,
 };
+pub use disk_states::{DiskContents, DiskState, InstallDisks};
 pub use hardware::{
     Disk, DiskChoice, Hardware, INSTALL_DISK, Mark, MemoryModule, NetworkCard, Part, printable,
     real_serial, real_uuid,
@@ -50,7 +52,8 @@ pub use health::{
     FirmwareInventory, FirmwareVersion, HardwareHealth, HealthLevel, HealthReading, HealthReport,
 };
 pub use install::{
-    Attempt, BootReport, Ended, Install, InstallPhase, Lock, Served, Status, Verdict,
+    Attempt, BootReport, CONFIRM_INSTALL, Ended, Install, InstallPhase, Lock, Served, Status,
+    Verdict,
 };
 pub use job::{
     Block, Choice, Delegation, Failure, Job, JobPhase, JobStatus, JobStep, Log, NextAction, Output,
@@ -58,7 +61,7 @@ pub use job::{
     StepResult, Work,
 };
 pub use lease::{ClientKey, Lease, LeaseRule, LeaseState};
-pub use lifecycle::{DeletedMachine, DiskContents, DiskState, Lifecycle, ServiceNote};
+pub use lifecycle::{DeletedMachine, Lifecycle, ServiceNote};
 pub use member::{Identifier, JoinToken, Member};
 pub use power::{
     Batch, BmcCause, BmcIdentity, BmcProblem, Power, PowerAction, PowerOrder, PowerPhase,

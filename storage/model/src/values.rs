@@ -12,6 +12,7 @@ mod mac_pattern;
 mod next_server;
 mod pool;
 mod shared_name;
+mod shared_params;
 
 pub use arch::{Arch, UnknownArch};
 pub use bmc::{Bmc, BmcAddress, BmcHost, BmcProtocol};
@@ -23,3 +24,4 @@ pub use mac_pattern::{BadMacPattern, MacPattern};
 pub use next_server::NextServer;
 pub use pool::{BadPool, Pool};
 pub use shared_name::SharedName;
+pub use shared_params::SharedParams;

@@ -1,13 +1,15 @@
 //! Storage layouts: what is refused, and that a plan stays within the disks that it names.
 
 use muster_model::layout::{GroupPlan, StorageLayout, StoragePlan};
+use muster_model::schema::CURRENT;
 use muster_model::{Disk, DiskChoice, Hardware};
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
 use serde_json::{Value, json};
 
 fn plan(layout: &Value, install_disk: Option<&Value>) -> Result<StoragePlan, String> {
-    let plan = StorageLayout::read(layout).and_then(|layout| layout.unwrap().plan(install_disk));
+    let plan =
+        StorageLayout::read(layout).and_then(|layout| layout.unwrap().plan(install_disk, CURRENT));
     plan.map_err(|problems| problems.join("; "))
 }
 
@@ -23,6 +25,61 @@ fn hardware(sizes_mb: &[u64]) -> Hardware {
         disks: disks.collect(),
         ..Hardware::default()
     }
+}
+
+#[test]
+fn options_are_checked_by_file_system() {
+    for (fs, option, errors, warnings) in [
+        ("xfs", "nobarrier", 1, 0),
+        ("xfs", "errors=remount-ro", 1, 0),
+        ("xfs", "prjquota,logbsize=256k,x-systemd.automount", 0, 0),
+        ("ext4", "prjquota", 1, 0),
+        ("ext4", "inode64", 1, 0),
+        ("ext4", "errors=remount-ro,acl,noatime", 0, 0),
+        ("ext4", "comit=60", 0, 1),
+    ] {
+        let planned = plan(
+            &json!([{"volumes": [{"mount": "/", "fs": fs, "options": option}]}]),
+            None,
+        )
+        .unwrap();
+        assert_eq!(
+            (planned.errors.len(), planned.warnings.len()),
+            (errors, warnings),
+            "{fs} {option}"
+        );
+    }
+}
+
+#[test]
+fn a_layout_with_too_many_partitions_is_read_but_not_written() {
+    let volumes =
+        Vec::from_iter((0..64).map(|number| json!({"mount": format!("/v{number}"), "size": "1%"})));
+    let layout = json!([
+        {"disks": {"serial": "S0"}, "volumes": [{"mount": "/"}]},
+        {"disks": {"size": "1TB"}, "count": 256, "raid": 0, "volumes": volumes},
+    ]);
+    assert!(plan(&layout, None).is_ok());
+    assert!(StorageLayout::check(&layout).unwrap_err()[0].contains("16388 partitions"));
+}
+
+#[test]
+fn a_group_takes_the_remaining_disks_wherever_it_stands() {
+    let layout = json!([
+        {"disks": "remaining", "count": 2, "raid": 1, "keep": true, "volumes": [{"mount": "/data"}]},
+        {"disks": {"serial": "S1"}, "volumes": [{"mount": "/"}]},
+    ]);
+    let (planned, three) = (plan(&layout, None).unwrap(), hardware(&[9000; 3]));
+    let kept = planned.install_disks(&three).unwrap().kept;
+    assert_eq!(
+        Vec::from_iter(kept.iter().map(|disk| &disk.serial)),
+        ["S0", "S2"]
+    );
+    let problem = planned.assign_disks(&hardware(&[9000; 4])).unwrap_err();
+    assert!(
+        problem.contains("3 disks remain, but its `count` is 2"),
+        "{problem}"
+    );
 }
 
 #[test]

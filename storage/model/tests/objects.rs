@@ -91,7 +91,7 @@ fn machine(name: &str, last: u8) -> Machine {
         macs: vec![mac(last)],
         bootenv: "local".into(),
         profiles: Vec::new(),
-        params: BTreeMap::new(),
+        params: [].into(),
         sealed: BTreeMap::new(),
         options: BTreeMap::new(),
         loaders: Default::default(),

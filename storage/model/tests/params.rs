@@ -77,7 +77,7 @@ fn machine(profiles: &[&str], params: &[(&str, &str)], sealed: &[&str]) -> Machi
         "name": "m1", "macs": [Mac([2, 0, 0, 0, 0, 1])], "profiles": profiles,
     }))
     .unwrap();
-    machine.params = texts(params);
+    machine.params = texts(params).into();
     machine.sealed = with_sealed(sealed);
     machine
 }

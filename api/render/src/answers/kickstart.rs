@@ -25,6 +25,10 @@ const COMMANDS: &str = "auth authconfig authselect autopart autostep bootc bootl
     selinux services shutdown skipx snapshot sshkey sshpw stratisfs stratispool text timesource timezone updates url \
     user vnc volgroup xconfig zerombr zfcp zipl";
 
+/// The commands with which hardly a line of another kind of file begins.
+const TYPICAL_COMMANDS: &str = "autopart bootloader clearpart firstboot ignoredisk keyboard lang liveimg logvol ostreecontainer \
+    ostreesetup part rootpw sshkey timezone volgroup zerombr";
+
 struct Section<'a> {
     line: usize,
     header: &'a str,
@@ -76,6 +80,15 @@ pub fn check(text: &str) -> Vec<AnswerFault> {
     }
     faults.extend(section.map(|section| section.unended()));
     faults
+}
+
+/// Whether a text has two different commands that only a kickstart has. One with `liveimg` needs no section.
+pub fn has_typical_commands(text: &str) -> bool {
+    let has = |command: &&str| {
+        text.lines()
+            .any(|line| line.split_whitespace().next() == Some(command))
+    };
+    TYPICAL_COMMANDS.split_whitespace().filter(has).count() >= 2
 }
 
 fn check_command(number: usize, word: &str) -> Option<AnswerFault> {

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use muster_input::params::netplan;
 use muster_raft::{Keyring, Purpose};
 use muster_storage::State;
+use muster_storage::model::layout::StoragePlan;
 use muster_storage::model::{BIOS_PARAM, Bootenv, HIDDEN, Machine, Medium, Sealed, bios_passwords};
 use muster_storage::state::{Kept, ParamValue};
 use muster_types::values::replace_leaves;
@@ -222,8 +223,16 @@ impl RenderContext<'_> {
         variables.insert("node".to_owned(), self.node.to_value(state));
         let nodes = self.nodes.iter().map(|it| it.to_value(state)).collect();
         variables.insert("nodes".to_owned(), Value::Array(nodes));
+        if let Some(takes_layout) = self
+            .machine
+            .zip(bootenv)
+            .and_then(|(machine, bootenv)| state.takes_layout(machine, bootenv))
+        {
+            variables.insert("takes_layout".to_owned(), takes_layout.into());
+        }
         let (mut params, secrets) = split(values);
         if let Some(plan) = state.storage_plan(self.machine, |name| params.get(name), medium) {
+            let plan = plan.and_then(StoragePlan::within_limits);
             let plan =
                 plan.map_or_else(|problems| json!({"problems": problems}), |plan| json!(plan));
             variables.insert(STORAGE_PLAN.to_owned(), plan);

@@ -13,7 +13,7 @@ use std::time::{Duration, Instant};
 use muster_raft::Keyring;
 use muster_storage::State;
 use muster_storage::model::{Bootenv, Listed, Machine, Object, ObjectKind, Param, Subnet};
-use muster_storage::state::{ParamValue, resolve};
+use muster_storage::state::{InstallFindings, ParamValue, resolve};
 use muster_types::writes::{InTemplate, RenderFailure};
 
 use super::context::MEDIUM;
@@ -440,6 +440,25 @@ impl Tried {
             }
         }
         self.failures.len() > before
+    }
+
+    /// Adds what the node's own checks have found. The checks of a pack repeat some of it, for older nodes.
+    pub fn add_findings(&mut self, machine: &str, findings: InstallFindings) {
+        for error in findings.errors {
+            if self
+                .failures
+                .iter()
+                .all(|known| known.printed_line() != Some(&error))
+            {
+                self.checked(machine, &error);
+            }
+        }
+        self.warnings.extend(
+            findings
+                .warnings
+                .into_iter()
+                .map(|warning| (machine.to_owned(), warning)),
+        );
     }
 
     /// Takes what was found in the files of a machine.

@@ -1,6 +1,6 @@
 //! Checks that templates compile and that params fit their schemas.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use muster_input::options;
@@ -11,7 +11,7 @@ use muster_types::Problem;
 use serde_json::Value;
 
 use super::content::{origins, unpacked};
-use super::{ratcheting, size};
+use super::{newer_params, ratcheting, size};
 use crate::param_schemas::Schemas;
 
 /// A problem of an object, with the position of the object among those that were checked.
@@ -42,10 +42,13 @@ pub fn check_all(
             .flat_map(step_params)
             .map(|(_, name, _)| name),
     );
-    let declared: BTreeMap<String, Param> = names
+    // Many objects name the same params, and a copy of a schema for each would take hundreds of megabytes.
+    let declared: BTreeMap<String, Param> = BTreeSet::from_iter(names)
+        .into_iter()
         .filter_map(|name| Some((name.clone(), state.param(name)?.clone())))
         .collect();
     let mut found = ratcheting::check(state, objects);
+    found.extend(newer_params::check(state, objects));
     found.extend(size::check(state, objects));
     if !state.supports(Feature::ArtifactFunction) {
         found.extend(each(objects, refuse_artifact_calls));

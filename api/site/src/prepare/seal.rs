@@ -178,7 +178,12 @@ fn seal_object(
         }
         return Ok(());
     }
-    let Some(ParamsMut { plain, sealed }) = object.params_mut() else {
+    // Asking to change the params would copy them.
+    let has_secure = object
+        .params()
+        .is_some_and(|params| secure.iter().any(|name| params.plain.contains_key(name)));
+    let Some(ParamsMut { plain, sealed }) = has_secure.then(|| object.params_mut()).flatten()
+    else {
         return Ok(());
     };
     for name in secure {

@@ -13,7 +13,9 @@ use muster_types::fields;
 
 use super::param_typos::ParamTypos;
 use super::size::too_large;
-use super::{bootenv, changed_rules, dhcp, install_params, ratcheting, records, steps};
+use super::{
+    bootenv, changed_rules, dhcp, install_params, newer_params, ratcheting, records, steps,
+};
 use crate::visible;
 
 /// How many warnings one answer includes.
@@ -73,6 +75,7 @@ const RULES: &[Rule] = &[
     ratcheting::warnings,
     bios_passwords,
     install_params::warnings,
+    newer_params::warnings,
     dhcp::warnings,
     steps::warnings,
     is_too_large,

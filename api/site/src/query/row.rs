@@ -89,6 +89,7 @@ impl Field {
                     | fields::STATUS_REASON
                     | fields::STATUS_FLAG
                     | fields::DISK
+                    | fields::DISKS
                     | fields::MAINTENANCE
                     | fields::RETIRED
                     | AGENT

@@ -1,9 +1,9 @@
 //! The JSON form of the lifecycle of a machine, and its line in the plan of a destructive request.
 
 use muster_input::secrets::hidden_text;
-use muster_storage::model::{DiskContents, Lifecycle, Machine, ServiceNote};
+use muster_storage::model::{DiskContents, DiskState, Lifecycle, Machine, ServiceNote};
 use muster_storage::{State, Timestamp};
-use muster_types::fields::{DISK, MAINTENANCE, RETIRED, STATUS, STATUS_REASON};
+use muster_types::fields::{DISK, DISKS, MAINTENANCE, RETIRED, STATUS, STATUS_REASON};
 use muster_types::lifecycle::{self as api, PlannedEffect, PlannedMachine};
 use muster_types::values::to_json;
 use serde_json::{Value, json};
@@ -27,15 +27,29 @@ pub fn lifecycle_field(state: &State, machine: &Machine, name: &str) -> Option<V
         MAINTENANCE => to_json(&state.maintenance(machine.uuid).map(note)),
         RETIRED => to_json(&state.retirement(machine.uuid).map(note)),
         DISK => {
-            let disk = state.lifecycle(machine.uuid).disk;
+            let disk = state.disk_summary(machine.uuid);
             to_json(&api::DiskState {
-                contents: disk.contents.into(),
+                contents: api::SingleDiskContents::from(disk.contents).as_str().into(),
                 bootenv: disk.bootenv,
                 since: disk.since.map(Into::into),
             })
         }
+        DISKS => to_json(&Vec::from_iter(
+            state.lifecycle(machine.uuid).disks.iter().map(single_disk),
+        )),
         _ => return None,
     })
+}
+
+fn single_disk((serial, disk): (&String, &DiskState)) -> api::SingleDisk {
+    api::SingleDisk {
+        serial: serial.clone(),
+        contents: disk.contents.into(),
+        bootenv: disk.bootenv.clone(),
+        since: disk.since.map(Into::into),
+        system: disk.is_system,
+        kept: disk.is_kept,
+    }
 }
 
 /// As [`State::reported_reason`], without secrets.
@@ -53,7 +67,7 @@ fn note(note: &ServiceNote) -> api::ServiceNote {
 
 /// A machine whose OS disk a request overwrites.
 pub fn overwritten(state: &State, machine: Uuid) -> PlannedMachine {
-    let disk = state.lifecycle(machine).disk;
+    let disk = state.disk_summary(machine);
     let day = disk.since.unwrap_or_default().date();
     let (effect, detail) = match disk.contents {
         DiskContents::Os => (
@@ -68,7 +82,7 @@ pub fn overwritten(state: &State, machine: Uuid) -> PlannedMachine {
             None => (PlannedEffect::New, "its disk is partly written".to_owned()),
         },
         DiskContents::Erased => (PlannedEffect::New, "its disk is erased".to_owned()),
-        DiskContents::Unknown => (
+        DiskContents::Unknown | DiskContents::Data => (
             PlannedEffect::New,
             "Muster does not know what is on its disk".to_owned(),
         ),

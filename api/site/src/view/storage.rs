@@ -12,11 +12,12 @@ const NOT_DISCOVERED: &str =
     "The disks of this machine are not discovered, so the installer chooses and checks them.";
 const ONLY_INSTALLER_KNOWS: &str = "Only the installer can tell which disks it takes.";
 
+/// A selector is shown for each of its disks.
+const SELECTOR_CHARS_MAX: usize = 200;
+
 /// What the next install does with the disks of a machine.
 pub fn storage(state: &State, machine: &Machine, has_passphrase: bool) -> MachineStorage {
-    let hardware = state
-        .inventory(machine.uuid)
-        .map(|inventory| &inventory.sighting.hardware);
+    let hardware = state.hardware(machine.uuid);
     let bootenv = state
         .install(machine.uuid)
         .map_or(&machine.bootenv, |install| &install.bootenv);
@@ -25,12 +26,32 @@ pub fn storage(state: &State, machine: &Machine, has_passphrase: bool) -> Machin
         machine: machine.name.clone(),
         ..MachineStorage::default()
     };
-    match state.storage_plan(
-        Some(machine),
-        param,
-        state.medium_of(bootenv, Some(machine)),
-    ) {
-        Some(Ok(plan)) => add_plan(&mut shown, &plan, hardware, has_passphrase),
+    let medium = state.medium_of(bootenv, Some(machine));
+    let ignores_layout = state
+        .bootenv(bootenv)
+        .and_then(|bootenv| state.takes_layout(machine, bootenv))
+        == Some(false);
+    let plan = state.storage_plan(Some(machine), param, medium);
+    match plan.map(|plan| plan.and_then(StoragePlan::within_limits)) {
+        Some(Ok(_)) if ignores_layout && state.active_install(machine.uuid).is_some() => {
+            shown
+                .problems
+                .push(format!("bootenv `{bootenv}` takes no storage layout"));
+        }
+        Some(Ok(plan)) => {
+            if ignores_layout {
+                shown.notes.push(format!("Its last bootenv `{bootenv}` takes no storage layout, so this plan needs another one."));
+            }
+            if state
+                .bootenv(bootenv)
+                .is_some_and(|known| state.may_ignore_layout(known))
+            {
+                shown.notes.push(format!(
+                    "Its bootenv `{bootenv}` does not say whether it follows this plan."
+                ));
+            }
+            add_plan(&mut shown, &plan, hardware, has_passphrase);
+        }
         Some(Err(problems)) => shown.problems = problems,
         None => {
             shown.notes.push(NO_LAYOUT.to_owned());
@@ -96,6 +117,7 @@ fn add_plan(
             "the layout has `encrypt: true`, but param `install-passphrase` is not set".to_owned(),
         );
     }
+    shown.problems.extend(plan.errors.iter().cloned());
     shown.notes.extend(
         plan.warnings
             .iter()
@@ -193,7 +215,11 @@ impl GroupTree<'_> {
                 about: Some(if selector.is_null() {
                     "the only disk".to_owned()
                 } else {
-                    selector.to_string()
+                    selector
+                        .to_string()
+                        .chars()
+                        .take(SELECTOR_CHARS_MAX)
+                        .collect()
                 }),
                 ..device(0, &format!("disk{number}"), "disk", None)
             });
@@ -227,7 +253,7 @@ impl GroupTree<'_> {
             depth += 1;
             devices.push(device(
                 depth,
-                &format!("md/{}", partition.name),
+                &format!("md/{}", partition.array_name),
                 level.name(),
                 size,
             ));

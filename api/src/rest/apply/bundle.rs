@@ -151,6 +151,7 @@ async fn read_and_apply(
         }),
         false => Vec::new(),
     };
+    sent.iter_mut().for_each(Sent::pack_params);
     let bundle = Bundle {
         app,
         caller,
@@ -228,11 +229,7 @@ async fn read(app: &App, rights: &Rights, items: Vec<Node>) -> Result<Vec<Sent>,
             }
             Err(problem) => Err(problem),
         };
-        sent.push(Sent {
-            index,
-            draft,
-            expectation,
-        });
+        sent.push(Sent::new(index, draft, expectation));
     }
     Ok(sent)
 }
@@ -424,7 +421,7 @@ impl Bundle<'_> {
         digests: &Digests,
     ) -> Result<(Vec<Applying>, Vec<Object>), Problem> {
         let (app, rights) = (self.app, self.caller.rights());
-        let drafts = self.sent.iter().flat_map(|it| it.draft.clone()).collect();
+        let drafts = self.sent.iter().filter_map(Sent::whole_draft).collect();
         let merged = app.read_for(self.sent.len(), |state| {
             merged(rights, state, &self.set, drafts)
         });

@@ -10,7 +10,7 @@ use muster_site::prepare;
 use muster_storage::access::Rights;
 use muster_storage::command::PutMode;
 use muster_storage::model::{Machine, Object};
-use muster_storage::{Command, Feature, State};
+use muster_storage::{Command, State};
 use muster_types::apply::{self as api, ChangedText, ContentOrder, ContentResult};
 use muster_types::{Problem, ProblemReason};
 
@@ -35,11 +35,12 @@ async fn install(
     body: Document<ContentOrder>,
 ) -> Result<Json<ContentResult>, Problem> {
     let ContentOrder { mut content } = body.parse()?;
-    let left_out = if app.cluster.supports(Feature::MachineUses) {
-        Vec::new()
-    } else {
-        content.iter_mut().flat_map(remove_newer_fields).collect()
-    };
+    let schema = app.cluster.read(State::schema);
+    let left_out = Vec::from_iter(
+        content
+            .iter_mut()
+            .flat_map(|pack| remove_newer_fields(pack, schema)),
+    );
     let mut objects: Vec<_> = content
         .into_iter()
         .map(|it| Object::Content(it.into()))

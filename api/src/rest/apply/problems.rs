@@ -9,6 +9,7 @@ use muster_storage::state::DryRunState;
 use muster_storage::{Rejection, State};
 use muster_types::apply::Expectation;
 use muster_types::{Code, Problem};
+use serde_json::Value;
 
 use super::bundle::{dropped, turn};
 use super::merged::merged;
@@ -31,14 +32,59 @@ const OF_CONTENTS: [Code; 6] = [
 /// The member of a problem with the revision that the client had read. The object has changed since then.
 const READ: &str = "read";
 
+const PARAMS: &str = "params";
+
 /// An object as it was sent, or why it cannot be read, with its position in the request.
 pub struct Sent {
     pub index: usize,
     pub draft: Result<Draft, Problem>,
     pub expectation: Option<Expectation>,
+    /// The params as JSON, once they are taken out of `draft`.
+    packed_params: Option<String>,
 }
 
 impl Sent {
+    pub fn new(
+        index: usize,
+        draft: Result<Draft, Problem>,
+        expectation: Option<Expectation>,
+    ) -> Self {
+        Self {
+            index,
+            draft,
+            expectation,
+            packed_params: None,
+        }
+    }
+
+    /// What was sent is kept until the answer, for retries. As text, nested params take a tenth of the memory.
+    pub fn pack_params(&mut self) {
+        let Ok(draft) = &mut self.draft else {
+            return;
+        };
+        let json = draft.fields.get(PARAMS).map(Value::to_string);
+        // Some fractions change in their last digit.
+        self.packed_params = json.filter(|json| {
+            serde_json::from_str::<Value>(json).ok().as_ref() == draft.fields.get(PARAMS)
+        });
+        if self.packed_params.is_some() {
+            draft.fields.remove(PARAMS);
+        }
+    }
+
+    /// A copy of the draft, with its params.
+    pub fn whole_draft(&self) -> Option<Draft> {
+        let mut draft = self.draft.as_ref().ok()?.clone();
+        let params = self
+            .packed_params
+            .as_deref()
+            .and_then(|json| serde_json::from_str(json).ok());
+        draft
+            .fields
+            .extend(params.map(|params| (PARAMS.to_owned(), params)));
+        Some(draft)
+    }
+
     pub fn key(&self) -> Option<(ObjectKind, &str)> {
         let draft = self.draft.as_ref().ok()?;
         Some((draft.kind, draft.key()?))
@@ -181,7 +227,7 @@ fn parsed<'a>(
     sent: &'a [Sent],
     findings: &mut Vec<Finding>,
 ) -> Vec<(&'a Sent, Object)> {
-    let drafts = sent.iter().flat_map(|it| it.draft.clone()).collect();
+    let drafts = sent.iter().filter_map(Sent::whole_draft).collect();
     let merged = app.read_for(sent.len(), |state| merged(rights, state, set, drafts));
     let mut merged = merged.into_iter();
     let mut objects = Vec::new();

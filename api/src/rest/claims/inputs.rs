@@ -116,6 +116,8 @@ fn typed_values(app: &App, values: Values) -> Result<Values, Problem> {
         if value == HIDDEN {
             return Err(missing_secret(&format!("params.{name}"), no_value()));
         }
+        app.cluster
+            .read(|state| muster_site::prepare::check_param_is_current(state, &name))?;
         match schemas.typed(&name, value) {
             Ok(value) => Ok((name, value)),
             Err((field, why)) => Err(Problem::invalid(&field, why)),

@@ -276,6 +276,9 @@ fn read(app: &App, caller: &Caller, keyring: &Keyring, new: NewJob) -> Result<Jo
         let found = machines
             .iter()
             .map(|key| lookup::machine(caller.rights(), state, key).map(|it| it.uuid));
+        params
+            .keys()
+            .try_for_each(|name| muster_site::prepare::check_param_is_current(state, name))?;
         let secure = BTreeSet::from_iter(params.keys().filter(|it| state.is_secure(it)).cloned());
         Ok::<_, Problem>((
             found.collect::<Result<_, _>>()?,

@@ -17,6 +17,8 @@ use schemars::JsonSchema;
 use serde::de::DeserializeOwned;
 use tokio::sync::Semaphore;
 
+use crate::server::{BodyError, read_limited};
+
 /// How many errors of a YAML body an answer names.
 const FAULTS_MAX: usize = 20;
 
@@ -204,14 +206,12 @@ pub fn limit(request: &Extensions) -> usize {
 
 /// Reads the whole body of a request that is not an upload.
 pub async fn whole(body: Body, limit: usize) -> Result<Bytes, Problem> {
-    let body = http_body_util::Limited::new(body, limit);
-    let collected = http_body_util::BodyExt::collect(body).await;
-    let collected = collected.map_err(|error| {
-        if error.is::<http_body_util::LengthLimitError>() {
-            too_large(limit)
-        } else {
-            Problem::new(Code::Malformed, format!("the body cannot be read: {error}"))
-        }
-    })?;
-    Ok(collected.to_bytes())
+    read_limited(body, limit)
+        .await
+        .map_err(|error| match error {
+            BodyError::TooLong => too_large(limit),
+            BodyError::Broken(error) => {
+                Problem::new(Code::Malformed, format!("the body cannot be read: {error}"))
+            }
+        })
 }

@@ -10,8 +10,8 @@ use axum::middleware::Next;
 use axum::response::Response;
 use muster_site::visible;
 use muster_storage::access::{Rights, Target};
-use muster_storage::command::PowerCommand;
-use muster_storage::model::{BmcChange, ObjectKind, PowerAction};
+use muster_storage::command::{ClaimCommand, PowerCommand};
+use muster_storage::model::{BmcChange, ObjectKind, PoolPhase, PowerAction};
 use muster_storage::state::Risk;
 use muster_storage::{Command, State, listing};
 use muster_types::{Code, Problem, fields};
@@ -60,10 +60,17 @@ impl Assessment {
         let warned = BTreeSet::from_iter(risks.iter().map(|risk| risk.machine));
         let cuts = power_cuts(caller, state, command).into_iter();
         risks.extend(cuts.filter(|cut| !warned.contains(&cut.machine)));
-        let orphaned = orphaned_claims(rights, state, command);
+        let others = [
+            orphaned_claims,
+            taken_macs,
+            releases_by_pxe,
+            unerasable_offers,
+        ]
+        .map(|find| find(rights, state, command))
+        .concat();
         if risks.is_empty() {
             return Self {
-                warnings: orphaned,
+                warnings: others,
                 ..Self::default()
             };
         }
@@ -80,12 +87,70 @@ impl Assessment {
             protected.iter().copied().partition(is_named);
         let describe = |risk: &Risk| describe(rights, state, risk);
         Self {
-            warnings: risks.iter().map(describe).chain(orphaned).collect(),
+            warnings: risks.iter().map(describe).chain(others).collect(),
             overridden: overridden.iter().map(|risk| risk.machine).collect(),
             refusal: (!refused.is_empty())
                 .then(|| refusal(refused.into_iter().map(describe).collect(), &protected)),
         }
     }
+}
+
+fn taken_macs(rights: &Rights, state: &State, command: &Command) -> Vec<String> {
+    let mut takeovers = state.mac_takeovers(command);
+    takeovers
+        .retain(|takeover| visible::field(rights, &Target::machine(takeover.former), fields::DISK));
+    takeovers.iter().map(ToString::to_string).collect()
+}
+
+fn unerasable_offers(rights: &Rights, state: &State, command: &Command) -> Vec<String> {
+    let Command::Claim(command) = command else {
+        return Vec::new();
+    };
+    let ClaimCommand::Offer { pool, machines } = &**command else {
+        return Vec::new();
+    };
+    let warning = |uuid: &Uuid| {
+        let machine = state
+            .machine_with_uuid(*uuid)
+            .filter(|machine| visible::field(rights, &Target::machine(machine), fields::DISKS))?;
+        let why = state.spared_by_pool(state.get(pool)?, machine, &state.lifecycle(*uuid))?;
+        Some(format!("claims may be refused, because {why}"))
+    };
+    machines.iter().filter_map(warning).take(TOLD_MAX).collect()
+}
+
+/// A machine that was installed from virtual media may have no network on which it could boot the rescue OS.
+fn releases_by_pxe(rights: &Rights, state: &State, command: &Command) -> Vec<String> {
+    let Command::Claim(command) = command else {
+        return Vec::new();
+    };
+    let ClaimCommand::Release {
+        machines,
+        holder,
+        claim,
+    } = &**command
+    else {
+        return Vec::new();
+    };
+    let mut meant = state.meant_by_release(machines, holder.as_deref(), *claim);
+    meant.retain(|pooled| {
+        matches!(pooled.phase, PoolPhase::Held | PoolPhase::Failed)
+            && state
+                .lifecycle(pooled.machine)
+                .is_installed_by_virtual_media
+            && !state.boots_by_virtual_media(pooled.machine)
+            && visible::pooled(rights, state, pooled)
+    });
+    let names = meant
+        .iter()
+        .filter_map(|pooled| Some(&state.machine_with_uuid(pooled.machine)?.name));
+    let warning = |name| {
+        format!(
+            "machine `{name}` was installed from virtual media, but its release boots it by PXE; if it cannot do that, an \
+             operator must run `muster machines patch {name} -p 'bmc: {{virtual_media: true}}'`, and release it again"
+        )
+    };
+    names.map(warning).collect()
 }
 
 /// `off`, `cycle`, `reset` and `netboot` get the warning of a shutdown. They are never refused, because scripts use them

@@ -306,12 +306,16 @@ pub async fn try_bootenv(
             ClaimParams::Ignored => Overlay::without_claims(state),
         };
         let texts = cases.of(&overlay, vec![&machine]);
-        Some((machine.name, missing, texts, explains))
+        let findings = state.check_install(&machine, bootenv, |name| {
+            state.plain_param(Some(&machine), name)
+        });
+        Some((machine.name, missing, texts, findings, explains))
     });
-    let Some((machine, missing, texts, explains)) = prepared else {
+    let Some((machine, missing, texts, findings, explains)) = prepared else {
         return Ok(None);
     };
     let mut tried = try_out(texts).await;
+    tried.add_findings(&machine, findings);
     insight::conceal(
         rights,
         &BTreeSet::from_iter(explains.then(|| machine.clone())),

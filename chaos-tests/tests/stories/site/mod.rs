@@ -33,6 +33,29 @@ const KEY: &str = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIPnUhf33KMxPkoWPKNpIU0Zp1
 
 const TASK: &str = "kind: task\nname: hello\nscript: 'echo {{ machine.name }}'\n";
 
+const BOND: &str = "kind: machine
+name: pNUMBER
+macs: ['FIRST']
+params:
+  network:
+    ethernets: {first: {match: {macaddress: 'FIRST'}}, second: {match: {macaddress: 'SECOND'}}}
+    bonds:
+      bond0:
+        interfaces: [first, second]
+        parameters: {mode: 802.3ad, lacp-rate: fast}
+        dhcp4: true
+        routes: [{to: 198.51.100.0/24, via: 192.0.2.1, on-link: true}]
+        nameservers: {addresses: [192.0.2.53]}
+";
+
+const LAYOUT: &str = "  install-storage:
+    - disks: [{serial: LEFTNUMBER}, {serial: RIGHTNUMBER}]
+      raid: 1
+      lvm: true
+      volumes: [{mount: /, size: 30G}, {mount: /var, size: 25%, fs: xfs}, {mount: /home}]
+    - {disks: {serial: DATANUMBER}, keep: true, volumes: [{mount: /data, fs: xfs}]}
+";
+
 cases! {
     forty_machines_come_into_service_while_nodes_restart: site(40);
 }
@@ -121,9 +144,33 @@ impl Operator<'_> {
         )
     }
 
+    /// Gives each machine a bond of its own, and maybe a storage layout.
+    fn apply_params(&self, has_layout: bool) -> Result<()> {
+        let machine = |number: usize| {
+            let mac = &self.floor.controllers.get(number).mac;
+            let second = format!("02:ff:00:00:{:02x}:{:02x}", number >> 8, number & 0xff);
+            let mut text = BOND
+                .replace("NUMBER", &number.to_string())
+                .replace("FIRST", mac)
+                .replace("SECOND", &second);
+            if has_layout {
+                text += &LAYOUT.replace("NUMBER", &number.to_string());
+            }
+            text
+        };
+        let machines = Vec::from_iter((0..self.floor.count()).map(machine));
+        for rack in machines.chunks(RACK) {
+            self.cluster.apply(&rack.join("---\n"))?;
+        }
+        self.cluster.wait_settled(BOOT).map(drop)
+    }
+
     fn bring_into_service(&mut self) -> Result<()> {
         let (cluster, floor) = (self.cluster, self.floor);
         self.phase("discovery", Stage::WaitsForPower, |_| Ok(()))?;
+
+        self.apply_params(false)?;
+        self.end("bonds");
 
         // Two racks are under way at a time. With more, servers would wait for a thread until their boots stall.
         let mut ordered = 0;
@@ -134,6 +181,10 @@ impl Operator<'_> {
             }
             Ok(())
         })?;
+
+        // The simulated installer writes a disk image, which takes no layout. So the layouts come only now.
+        self.apply_params(true)?;
+        self.end("layouts");
 
         let job: Value = cluster
             .cli(&["run", "hello", "-l", "rack", "--yes"])?

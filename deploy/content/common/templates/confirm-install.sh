@@ -18,8 +18,9 @@ muster_confirm_install() (
             "$@" >&2 || :
         fi
         for url in{% for url in machine.urls %} {{ url | shell }}{% endfor %}; do
-            # Every machine has this file, whatever its bootenv is by now.
-            said=$($get /dev/null "$url/t/{{ machine.token }}/meta-data" 2>&1) && exit 0
+            # Every machine has this file, whatever its bootenv is by now. The query tells the node that writes may follow.
+            # A caller that only waits for the network sets $muster_query to nothing.
+            said=$($get /dev/null "$url/t/{{ machine.token }}/meta-data${muster_query-?confirm=install}" 2>&1) && exit 0
             case $said in *"error: 403"* | *"ERROR 403"* | *"403 Forbidden"*)
                 echo "muster: this install was cancelled, or its attempt has ended. Nothing was erased." >&2
                 exit 1 ;;

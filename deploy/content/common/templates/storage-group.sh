@@ -1,5 +1,6 @@
 {#- The function that builds `group`, or recognises it: $step is muster_make or muster_open. -#}
 {%- set types = {"bios": "21686148-6449-6E6F-744E-656564454649", "efi": "uefi"} -%}
+# shellcheck disable=SC2086 # $step is one word.
 muster_group{{ group.number }}() {
     members=$members{{ group.number }}
     ${step}_table

@@ -18,7 +18,25 @@ muster_open_volume_group() {
         lvm vgchange --quiet --activate y "$volume_group"
 }
 muster_open_volume() { device=/dev/$volume_group/$1; }
-muster_open_file_system() { [ "$(blkid -p -s TYPE -o value "$device")" = "$1" ] && muster_record_file_system "$@"; }
+muster_open_file_system() {
+    [ "$(blkid -p -s TYPE -o value "$device")" = "$1" ] && muster_try_mount "$@" && muster_record_file_system "$@"
+}
+
+# muster_try_mount TYPE MOUNT OPTIONS: whether the kernel can mount $device. Even a read-only mount replays the journal and
+# deletes orphans, unless the device is read-only too.
+muster_try_mount() (
+    options=ro,norecovery
+    case $1:,$3, in
+        swap:*) exit 0 ;;
+        xfs:*) options=$options,nouuid ;;
+        ext4:*,prjquota,*) options=$options,prjquota ;;
+    esac
+    was_read_only=$(blockdev --getro "$device") && blockdev --setro "$device" && mkdir -p "$records/trial" || exit 1
+    status=0
+    mount -t "$1" -o $options "$device" "$records/trial" && umount "$records/trial" || status=1
+    [ "$was_read_only" = 1 ] || blockdev --setrw "$device"
+    exit $status
+)
 
 # muster_are_blank DISK…: whether both ends of each can be read, and have only zeros. A disk that an earlier attempt has
 # left half formatted counts too, because it has never been mounted.
@@ -41,7 +59,7 @@ muster_check_kept() {
         if muster_are_blank $members; then
             blank_groups="$blank_groups $kept"
         elif ! "muster_group$kept" >&2; then
-            muster_storage_fault "Group $kept of the storage layout keeps $members, which is not blank, and is unreadable or has other volumes or another passphrase. Describe it as it is, leave it out, or erase it with the task erase"
+            muster_storage_fault "Group $kept of the storage layout keeps $members, which is not blank, and cannot be mounted or has other volumes or another passphrase. Describe it as it is, leave it out, or erase it with the task erase"
             return
         fi
     done

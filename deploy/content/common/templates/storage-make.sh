@@ -1,12 +1,16 @@
 # The steps that build a group of disks. Each works on $device, and leaves there what it has built.
 muster_make_table() {
-    start=1
-    for pair; do
-        printf 'start=%sMiB, size=%sMiB, type=%s, name=%s\n' $start "${pair%:*}" "${pair#*:}" "$partition_name"
-        start=$((start + ${pair%:*}))
-    done >"$records/table"
+    printf '%s\n' "$@" >"$records/table"
     for disk in $members; do
-        sfdisk --quiet --label gpt --wipe always --wipe-partitions always "$disk" <"$records/table" || return
+        # sfdisk would move what is not given in sectors to multiples of the optimal I/O size.
+        sectors=$((1048576 / $(cat "/sys/block/${disk#/dev/}/queue/logical_block_size"))) start=1
+        {
+            printf 'label: gpt\nfirst-lba: %s\n' $sectors
+            for pair; do
+                printf 'start=%s, size=%s, type=%s, name=%s\n' $((start * sectors)) $((${pair%:*} * sectors)) "${pair#*:}" "$partition_name"
+                start=$((start + ${pair%:*}))
+            done
+        } | sfdisk --quiet --wipe always --wipe-partitions always "$disk" || return
     done
     udevadm settle
 }
@@ -38,9 +42,11 @@ muster_make_volume() {
 }
 # muster_make_file_system TYPE MOUNT OPTIONS. It leaves out the features of ext4 that older OSes lack.
 muster_make_file_system() {
+    features='^metadata_csum_seed'
+    case ,$3, in *,prjquota,*) features=$features,quota,project ;; esac
     # shellcheck disable=SC2086 # $muster_xfs_options is a list.
     case $1 in
-        ext4) mkfs.ext4 -qF -O '^metadata_csum_seed' "$device" ;;
+        ext4) mkfs.ext4 -qF -O "$features" "$device" ;;
         xfs) mkfs.xfs -qf ${muster_xfs_options:-} "$device" ;;
         vfat) mkfs.fat -F 32 -s 1 "$device" ;;
         swap) mkswap --force "$device" ;;

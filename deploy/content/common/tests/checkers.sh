@@ -78,6 +78,7 @@ add_disks_for_layouts() {
     printf '#!/bin/sh\necho "${0##*/} $*" >>/commands\n' | tee "$root"/bin/{sfdisk,mkfs.xfs} >/dev/null
     chmod +x "$root"/bin/{sfdisk,mkfs.xfs}
     echo 'blkid() { case $* in *"-s UUID"*) echo 1234 ;; *"-s TYPE -o value"*) cat /files/type ;; esac; }' >>"$root/mocks"
+    echo 'mount() { echo mount "$@" >>/commands; }; umount() { :; }' >>"$root/mocks"
 }
 
 # check_kept_disk SCRIPT SYSTEM_FOLDER: /data is on nvme0n1, which is formatted only if it is blank. The script has just
@@ -97,7 +98,8 @@ check_kept_disk() {
     machine_for "$rendering" bios
     echo xfs >"$root/files/type"
     inside "$1" >&2
-    if grep nvme0n1 "$root/commands" >&2; then false; fi
+    has_lines "$root/commands" 'blockdev --setro /dev/nvme0n1p1'
+    if grep nvme0n1 "$root/commands" | grep -v '^blockdev --[gs]etr\|^mount -t xfs -o ro,norecovery' >&2; then false; fi
     has_lines "$root/run/muster-storage/kept/fstab" 'UUID=1234 /data xfs defaults 0 0'
 
     mv "$part" "$root/sys/block/sda/sda1"

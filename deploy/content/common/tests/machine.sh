@@ -22,7 +22,7 @@ curl() {
     case $url in
         */repomd.xml) [ ! -e /files/no-repository ] ;;
         https:*) cat "/files/${url##*/}" ;;
-        */meta-data) meta_data ;;
+        */meta-data*) meta_data ;;
         *) printf '%s\n' "$*" >>/reports ;;
     esac
 }
@@ -45,6 +45,7 @@ sync() { :; }
 sleep() { [ "$1" -lt 3600 ] || { : >/waits; return 1; }; }
 journalctl() { cat /files/journal; }
 lvm() { cat /files/volumes; }
+lsblk() { :; }
 for tool in wipefs blockdev udevadm dmsetup mdadm; do eval "$tool() { echo $tool \"\$@\" >>/commands; }"; done
 ip() { [ -e /files/no-router ] || echo default via 192.0.2.1; }
 # One installer or another lacks these.
@@ -55,10 +56,10 @@ END
 # disk NAME MEGABYTES [FILE=TEXT]…: adds a disk on the bus `$bus`.
 disk() {
     local place=devices/${bus:-pci0}/block/$1 pair
-    mkdir -p "$root/sys/$place/device"
+    mkdir -p "$root/sys/$place"/{device,queue}
     ln -s "../$place" "$root/sys/block/$1"
     : >"$root/dev/$1"
-    for pair in ro=0 removable=0 "dev=8:$1" "size=$((($2 * 1000000 + 511) / 512))" "${@:3}"; do
+    for pair in ro=0 removable=0 queue/logical_block_size=512 "dev=8:$1" "size=$((($2 * 1000000 + 511) / 512))" "${@:3}"; do
         printf '%b\n' "${pair#*=}" >"$root/sys/$place/${pair%%=*}"
     done
 }

@@ -12,12 +12,9 @@ boot_disk=$(echo "$disks" | sed -n 1p)
 {% endif -%}
 set -- $(echo $disks | sed 's|/dev/||g')
 encrypt={% if params["install-passphrase"] %}$(muster_secret encryption){% endif %}
-{% include "el/forget.sh" -%}
 {% include "common/confirm-install.sh" -%}
-muster_confirm_install || exit 1
-{% if params["install-storage"] and storage_plan.kept_groups %}muster_make_kept >&2
-{% endif -%}
-for disk; do forget "$disk" >&2; done
+{% include "common/prepare-disks.sh" -%}
+muster_prepare_disks "$@"
 group=$(muster_volume_group $disks)
 drives=$(echo "$*" | tr ' ' ,)
 cat >disks.ks <<END

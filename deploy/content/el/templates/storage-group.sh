@@ -2,6 +2,7 @@
 {%- if [partition for partition in group.partitions if partition.is_lvm] %}
 # shellcheck disable=SC2086 # $erased is a list.
 volume_group=$(wanted_name={% include "common/storage-volume-group" %} muster_volume_group $erased)
+taken_names="${taken_names:-} $volume_group"
 {%- endif %}
 {%- for partition in group.partitions %}
 {%- set size = partition.size %}
@@ -19,7 +20,7 @@ volume_group=$(wanted_name={% include "common/storage-volume-group" %} muster_vo
 part {{ "raid." ~ (number * 1000 + partition.number) if partition.raid else content }} --size={{ mebibytes }} --ondisk=${disk{{ number }}#/dev/}
 {%- endfor %}
 {%- if partition.raid %}
-raid {{ content }} --device={{ partition.name }} --level={{ partition.raid | upper }}
+raid {{ content }} --device={{ partition.array_name or partition.name }} --level={{ partition.raid | upper }}
 {%- for number in group.disks %} raid.{{ number * 1000 + partition.number }}{% endfor %}
 {%- endif %}
 {%- if partition.is_lvm %}

@@ -92,7 +92,7 @@ for rendering; do
         rm "$root/files/cancelled"
         inside pre >&2
         rm -r "$block"/{nvme0n1/nvme0n1p1,md127}
-        [ "$(grep -o '^dmsetup.*\|^mdadm.*\|^wipefs.*' "$root/commands" | sed 's/.* //' | xargs)" = 'old-root /dev/md127 /dev/nvme0n1p1 /dev/nvme0n1' ]
+        [ "$(grep -o '^dmsetup.*\|^mdadm --stop.*\|^wipefs.*' "$root/commands" | sed 's/.* //' | xargs)" = 'old-root /dev/md127 /dev/nvme0n1p1 /dev/nvme0n1' ]
         grep -q '^volgroup vg_m1_2 ' "$root/tmp/muster/disks.ks"
         # Anaconda of RHEL 10 logs the first text, and that of RHEL 9 the second.
         for text in 'Validation has been completed' 'Partitioning has been applied'; do

@@ -5,8 +5,8 @@
 {% include "common/disks.sh" %}
 {% include "common/boot-entries.sh" %}
 {% include "common/boot-order.sh" %}
-{% include "common/forget.sh" %}
 {% include "common/confirm-install.sh" %}
+{% include "common/prepare-disks.sh" %}
 {%- if params["install-early"] %}
 {% include "common/early.sh" %}
 {%- endif %}
@@ -80,8 +80,7 @@ trap '[ $? = 0 ] || report_failure' EXIT
     muster_report "" "installing on $disk" || true
     download config.ign{% for url in machine.urls %} {{ (url ~ "/t/" ~ machine.token) | shell }}{% endfor %}
     check_config
-    muster_confirm_install
-    forget "${disk#/dev/}"
+    muster_prepare_disks "$disk"
     write_disk
     muster_replace_boot_entries "$entry" "$loader" "$esp" "$disk" ||
         echo "The UEFI boot entry could not be added; check it in the firmware." >>"$muster_notes"

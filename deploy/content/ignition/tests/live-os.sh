@@ -3,7 +3,7 @@
 
 # The first download of each file breaks off.
 curl() {
-    case $* in */report*) printf '%s\n' "$*" >>/reports; return ;; */meta-data) meta_data; return ;; esac
+    case $* in */report*) printf '%s\n' "$*" >>/reports; return ;; */meta-data*) meta_data; return ;; esac
     while [ "$1" != -o ]; do shift; done
     [ -e "$2" ] || { echo part >"$2"; return 18; }
     cp "/files/${3##*/}" "$2" 2>/dev/null || { echo 'curl: (22) The requested URL returned error: 403' >&2; return 22; }

@@ -37,7 +37,7 @@ hide_boot_arguments() {
 
 # This runs before Proxmox looks at the network.
 prepare() {
-    muster_confirm_install restart_dhcp || exit 1
+    muster_query='' muster_confirm_install restart_dhcp || exit 1
 {%- if params["install-early"] %}
     muster_early || exit 1
 {%- endif %}

@@ -57,14 +57,14 @@ if [ -d /sys/firmware/efi ]; then uefi=true bios=false; else uefi=false bios=tru
 fill_in() {
     for pair; do sed -i "s|: MUSTER_${pair%=*}\$|: ${pair#*=}|" /autoinstall.yaml; done
 }
+{% set clears_disks_itself = true -%}
+{% include "common/prepare-disks.sh" -%}
+# shellcheck disable=SC2119 # A hook may preserve the arrays and volumes of its disks.
+muster_prepare_disks{{ "" if params["install-layout-hook"] and not params["install-storage"] else ' "$@"' }}
 fill_in UEFI=$uefi BIOS=$bios KEYFILE=/run/muster/passphrase
 {%- if params["install-storage"] %}
 {%- for group in storage_plan.groups %}{% if not group.keep %}{% include "ubuntu/storage-group.sh" %}{% endif %}{% endfor %}
 {%- else %}
 fill_in "GROUP=$(muster_volume_group "$@")" "DISK1=$1" "DISK2=${2:-none}"
-{%- endif %}
-muster_confirm_install
-{%- if params["install-storage"] and storage_plan.kept_groups %}
-muster_make_kept || { muster_report failed "A blank disk that the storage layout keeps could not be formatted."; exit 1; }
 {%- endif %}
 muster_report "" "installing on $*" || true

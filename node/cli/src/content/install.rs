@@ -91,8 +91,11 @@ impl InstallOptions {
             return Ok(Vec::new());
         }
         let chosen = self.choices.names(&catalogs.installed);
-        let content = clashes::settle(context, &missing, chosen, &self.command("install")).await?;
-        let answer = context.client.ask(self.mode.of(self.call(&content))).await;
+        let mut content =
+            clashes::settle(context, &missing, chosen, &self.command("install")).await?;
+        let send =
+            async |content: &[Content]| context.client.ask(self.mode.of(self.call(content))).await;
+        let answer = compat::send_content(&mut content, send).await;
         let answer =
             answer.map_err(|error| clashes::with_offer(error, &self.command("install")))?;
         tell(&answer.told);
@@ -240,9 +243,16 @@ pub async fn upgrade(context: &Context, options: &UpgradeOptions) -> Result<(), 
     if install.source.file.is_none() {
         clashes::avoid_site_names(context, &catalogs, &changed, &mut chosen).await?;
     }
-    let content = clashes::settle(context, &changed, chosen, &install.command("upgrade")).await?;
+    let mut content =
+        clashes::settle(context, &changed, chosen, &install.command("upgrade")).await?;
+    let try_out = async |content: &[Content]| {
+        context
+            .client
+            .ask_with_json(install.call(content).dry_run())
+            .await
+    };
+    let (preview, json) = compat::send_content(&mut content, try_out).await?;
     let call = install.call(&content);
-    let (preview, json) = context.client.ask_with_json(call.clone().dry_run()).await?;
     tell_of_trial(&preview.told);
     tell(&preview.told);
     if !printer.for_programs() {

@@ -3,7 +3,7 @@
 use futures::{StreamExt as _, TryStreamExt as _};
 use muster_model::Hardware;
 use muster_types::health::{MachineFirmware, MachineHealth};
-use muster_types::lifecycle::{DiskContents, DiskState};
+use muster_types::lifecycle::{DiskContents, DiskState, SingleDisk, SingleDiskContents};
 use muster_types::machines::BootStep;
 use muster_types::power::Power;
 use muster_types::values::to_json;
@@ -23,6 +23,7 @@ const FIELDS: &[&str] = &[
     "description",
     "profiles",
     "problems",
+    "disks",
     "hardware",
     "firmware",
     "bmc",
@@ -38,6 +39,7 @@ struct Description {
     description: String,
     profiles: Vec<String>,
     problems: Vec<String>,
+    disks: Vec<SingleDisk>,
     hardware: Option<Hardware>,
     firmware: Option<MachineFirmware>,
     bmc: Option<BmcLocation>,
@@ -129,6 +131,10 @@ impl Description {
             ("Status", machine.status_with_reason()),
             ("Problems", self.problems.join("; ")),
             ("OS", machine.disk.as_ref().map(os).unwrap_or_default()),
+            (
+                "Disks",
+                Vec::from_iter(self.disks.iter().map(single_disk)).join("; "),
+            ),
             ("Next boot", next_boot.to_owned()),
             ("Addresses", or(addresses.join(", "), "none")),
             ("MACs", machine.macs.join(", ")),
@@ -221,6 +227,22 @@ fn os(disk: &DiskState) -> String {
         DiskContents::PartlyWritten => "its disk may be partly written".to_owned(),
         _ => "unknown".to_owned(),
     }
+}
+
+fn single_disk(disk: &SingleDisk) -> String {
+    let (writer, when) = (
+        shown("", &disk.bootenv),
+        disk.since.as_ref().map(ago).unwrap_or_default(),
+    );
+    let contents = match disk.contents {
+        SingleDiskContents::Os => format!("{writer}, installed {when}"),
+        SingleDiskContents::Data if disk.kept => format!("kept data, first used {when}"),
+        SingleDiskContents::Data => format!("data, formatted {when}"),
+        SingleDiskContents::Erased => format!("erased {when}"),
+        SingleDiskContents::PartlyWritten => format!("may be partly written, begun {when}"),
+        _ => "may have data of an earlier install".to_owned(),
+    };
+    format!("{}: {contents}", disk.serial)
 }
 
 fn power(power: &Power) -> String {

@@ -8,7 +8,9 @@ use clap::builder::Resettable::Reset;
 use futures::{StreamExt as _, TryStreamExt as _};
 use muster_client::{Call, Error as ClientError};
 use muster_types::fields::{MAINTENANCE, STATUS};
-use muster_types::lifecycle::asks_for;
+use muster_types::lifecycle::LIST_SKIPPED_MACHINES;
+
+use crate::compat;
 use muster_types::objects::GET_OBJECT;
 use muster_types::resource::Resource;
 
@@ -156,21 +158,37 @@ impl Machines {
 
     /// The machines that the selector skips, because they are in maintenance and it does not ask for that.
     pub async fn in_maintenance(&self, context: &Context) -> Result<BTreeSet<String>, Error> {
-        if self
-            .selector
-            .condition()?
-            .is_none_or(|condition| asks_for(MAINTENANCE, &condition))
-        {
+        let Some(condition) = self.selector.condition()? else {
             return Ok(BTreeSet::new());
+        };
+        let call = Call::to(&LIST_SKIPPED_MACHINES, &[]).query("where", &condition);
+        match context.client.ask(call).await {
+            Err(error) if compat::lacks_request(&error) => {
+                in_maintenance_at_older_node(context, &condition).await
+            }
+            skipped => Ok(skipped?
+                .items
+                .into_iter()
+                .map(|planned| planned.machine)
+                .collect()),
         }
-        match matching(context, "machines", &format!("{STATUS}={MAINTENANCE}")).await {
-            // Nodes up to 0.6.0 do not know the field, and a role may hide it.
-            Err(Error::Api(ClientError::Problem {
-                status: 400 | 403 | 422,
-                ..
-            })) => Ok(BTreeSet::new()),
-            names => Ok(names?.into_iter().collect()),
-        }
+    }
+}
+
+async fn in_maintenance_at_older_node(
+    context: &Context,
+    condition: &str,
+) -> Result<BTreeSet<String>, Error> {
+    if compat::may_ask_for_maintenance(condition) {
+        return Ok(BTreeSet::new());
+    }
+    match matching(context, "machines", &format!("{STATUS}={MAINTENANCE}")).await {
+        // Nodes up to 0.6.0 do not know the field, and a role may hide it.
+        Err(Error::Api(ClientError::Problem {
+            status: 400 | 403 | 422,
+            ..
+        })) => Ok(BTreeSet::new()),
+        names => Ok(names?.into_iter().collect()),
     }
 }
 

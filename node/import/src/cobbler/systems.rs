@@ -82,8 +82,9 @@ impl Reader<'_, '_> {
         cards::controller(&mut draft, &mut record, &cards, report);
         let network = network::param(old, &cards, &system.blend, report);
         draft.machine.profiles = self.profiles_of(Some(system.level));
-        draft.machine.params =
-            self.params(&system.variables, Some(system.level), true, &record.place);
+        draft.machine.params = self
+            .params(&system.variables, Some(system.level), true, &record.place)
+            .into();
         if let Some(network) = &network {
             draft
                 .machine

@@ -2,7 +2,7 @@
 
 use muster_render::kernel::in_medium;
 use muster_storage::State;
-use muster_storage::model::{Machine, Medium, Step};
+use muster_storage::model::{CONFIRM_INSTALL, Machine, Medium, Step};
 
 use super::{Requester, Tree};
 use crate::boot::recorder::OnceSent;
@@ -32,8 +32,22 @@ impl Tree {
                     (booted.name == *name).then(|| step.clone())
                 })
             }
-            Target::File { machine, path, .. } => {
-                of(*machine, &|_, _| Some(Step::File { path: path.clone() }))
+            Target::File {
+                machine,
+                path,
+                confirms_install,
+                ..
+            } => {
+                let path = if *confirms_install {
+                    CONFIRM_INSTALL
+                } else {
+                    path
+                };
+                of(*machine, &|_, _| {
+                    Some(Step::File {
+                        path: path.to_owned(),
+                    })
+                })
             }
             Target::Loader { name } => {
                 of(asker()?, &|_, _| Some(Step::Loader { name: name.clone() }))

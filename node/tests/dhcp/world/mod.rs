@@ -234,7 +234,7 @@ impl World {
             macs: vec![Mac(mac)],
             bootenv: "local".to_owned(),
             profiles: Vec::new(),
-            params: BTreeMap::new(),
+            params: [].into(),
             sealed: BTreeMap::new(),
             options: BTreeMap::new(),
             loaders: Default::default(),

@@ -68,6 +68,16 @@ pub struct Bootenv {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(extend("examples" = ["preseed.cfg"]), transform = kept_by_put)]
     pub final_file: Option<String>,
+    /// Whether its installer follows the param `install-storage`. With `false`, Muster refuses to install a machine that
+    /// has a layout. Without a value, it warns.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(extend("examples" = [true]), transform = kept_by_put)]
+    pub takes_layout: Option<bool>,
+    /// Whether its installer calls `muster_confirm_install` before it writes to a disk. Muster then knows whether an
+    /// install that has failed or was cancelled has left the old OS.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[schemars(extend("examples" = [true]), transform = kept_by_put)]
+    pub confirms_install: bool,
 }
 
 /// A file that the boot loader adds to the initramfs.

@@ -6,6 +6,7 @@ use serde_json::Value;
 use uuid::Uuid;
 
 use super::{HelpGroup, Kind, LOCAL, ObjectKind, Params, ParamsMut, Reference, SecretField};
+use crate::SharedParams;
 use crate::command::Rejection;
 use crate::compat::kept_by_put;
 use crate::records::Sealed;
@@ -41,8 +42,8 @@ pub struct Machine {
     pub profiles: Vec<String>,
     /// Values of params, by name. They override the values in profiles.
     #[serde(default)]
-    #[schemars(extend("examples" = [{"timezone": "Europe/Paris"}]))]
-    pub params: BTreeMap<String, Value>,
+    #[schemars(extend("examples" = [{"timezone": "Europe/Paris"}]), with = "BTreeMap<String, Value>")]
+    pub params: SharedParams,
     /// Values of secure params, encrypted.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(skip)]
@@ -118,7 +119,7 @@ impl Default for Machine {
             macs: Vec::new(),
             bootenv: local(),
             profiles: Vec::new(),
-            params: BTreeMap::new(),
+            params: SharedParams::default(),
             sealed: BTreeMap::new(),
             options: BTreeMap::new(),
             loaders: Loaders::default(),

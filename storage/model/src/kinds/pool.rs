@@ -43,6 +43,11 @@ pub struct MachinePool {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(extend("examples" = ["status=active"]), transform = kept_by_put)]
     pub selector: Option<String>,
+    /// Whether a release succeeds although its erase leaves out a disk that may have the holder's data. The next holder
+    /// then gets that data.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[schemars(extend("examples" = [true]), transform = kept_by_put)]
+    pub allow_unerased_disks: bool,
 }
 
 impl MachinePool {

@@ -122,7 +122,11 @@ impl Object {
     /// The object as everybody may read it. [`HIDDEN`] stands for passwords, for what is encrypted, and for the
     /// values of params that are `secure`.
     pub fn without_secrets(mut self, secure: impl Fn(&str) -> bool) -> Self {
-        if let Some(ParamsMut { plain, sealed }) = self.params_mut() {
+        // Asking to change the params would copy them.
+        let has_secrets = self.params().is_some_and(|params| {
+            !params.sealed.is_empty() || params.plain.keys().any(|name| secure(name))
+        });
+        if has_secrets && let Some(ParamsMut { plain, sealed }) = self.params_mut() {
             for (_, value) in plain.iter_mut().filter(|(name, _)| secure(name)) {
                 *value = HIDDEN.into();
             }

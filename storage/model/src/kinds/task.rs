@@ -41,6 +41,11 @@ pub struct Task {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     #[schemars(extend("examples" = [true]))]
     pub destroys: bool,
+    /// Whether it erases all disks in `job.disks`. Muster then counts them as erased when it succeeds. It needs `destroys`.
+    /// Default: true if it destroys, has `job.disks` in its script, and runs in memory or in a release.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(extend("examples" = [false]), transform = kept_by_put)]
+    pub erases_disks: Option<bool>,
     /// Whether it may ask for a reboot. It then runs on one machine at a time.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     #[schemars(extend("examples" = [true]))]
@@ -100,6 +105,21 @@ impl Task {
     /// For how long it may run, in seconds.
     pub fn timeout(&self) -> u32 {
         self.timeout_secs.unwrap_or(3600)
+    }
+
+    /// Whether it works on the disks of its run. Only its script tells that of a task without `erases_disks`.
+    pub(crate) fn needs_disks(&self) -> bool {
+        self.destroys && (self.erases_disks == Some(true) || self.script.contains("job.disks"))
+    }
+
+    /// Gives `erases_disks` its default. Outside a release, a task in the installed OS cannot erase that.
+    pub(crate) fn settle_erases_disks(&mut self, is_in_release: bool) {
+        if self.erases_disks.is_none()
+            && self.needs_disks()
+            && (is_in_release || self.runs_in == Some(Environment::Memory))
+        {
+            self.erases_disks = Some(true);
+        }
     }
 
     /// The outputs that it keeps, for good or once.
@@ -169,6 +189,8 @@ impl Kind for Task {
                 .is_empty()
                 .then(|| invalid("script", "must not be empty")),
             check_timeout("timeout_secs", self.timeout_secs).err(),
+            (self.erases_disks == Some(true) && !self.destroys)
+                .then(|| invalid("erases_disks", "needs `destroys: true`")),
             (self.locks_profile && self.profile.is_none())
                 .then(|| invalid("locks_profile", "needs `profile`")),
         ];

@@ -1,8 +1,10 @@
 //! Which disks of a machine the groups of a plan get. The installer decides by `common/storage-disks.sh`; this says it
 //! beforehand.
 
+use serde_json::Value;
+
 use super::{GroupPlan, StoragePlan};
-use crate::{Disk, DiskChoice, Hardware};
+use crate::{Disk, DiskChoice, Hardware, InstallDisks};
 
 /// The disks of a group.
 #[derive(Clone, Debug)]
@@ -19,17 +21,20 @@ impl StoragePlan {
         &self,
         hardware: &'a Hardware,
     ) -> Result<Vec<Option<GroupDisks<'a>>>, String> {
-        let (mut assigned, mut taken) = (Vec::new(), Vec::<&Disk>::new());
-        for group in &self.groups {
+        let mut assigned = vec![None; self.groups.len()];
+        let mut in_order = Vec::from_iter(self.groups.iter().zip(&mut assigned));
+        in_order.sort_by_key(|(group, _)| group.takes_remaining);
+        let (mut taken, mut are_all_known) = (Vec::<&Disk>::new(), true);
+        for (group, found) in in_order {
             let of_group = |problem: String| {
                 format!("group {} of its storage layout: {problem}", group.number)
             };
-            let found = disks_of(group, hardware).map_err(of_group)?;
+            if are_all_known || !group.takes_remaining {
+                *found = disks_of(group, hardware, &taken).map_err(of_group)?;
+            }
+            are_all_known &= found.is_some();
             for disk in found.iter().flat_map(|found| &found.disks) {
-                if taken
-                    .iter()
-                    .any(|other| other.name == disk.name || other.is_same_device(disk))
-                {
+                if is_among(disk, &taken) {
                     return Err(of_group(format!(
                         "{} is named twice, or by two paths",
                         disk.name
@@ -37,9 +42,24 @@ impl StoragePlan {
                 }
                 taken.push(disk);
             }
-            assigned.push(found);
         }
         Ok(assigned)
+    }
+
+    /// The disks of an install by this plan. None if only the installer can tell, or if it would stop.
+    pub fn install_disks<'a>(&self, hardware: &'a Hardware) -> Option<InstallDisks<'a>> {
+        let mut disks = InstallDisks::default();
+        for (group, found) in self.groups.iter().zip(self.assign_disks(hardware).ok()?) {
+            let role = match group {
+                GroupPlan {
+                    is_system: true, ..
+                } => &mut disks.system,
+                GroupPlan { keep: true, .. } => &mut disks.kept,
+                _ => &mut disks.data,
+            };
+            role.extend(found?.disks);
+        }
+        Some(disks)
     }
 
     /// The disks that an install by this plan erases.
@@ -60,15 +80,28 @@ impl StoragePlan {
     }
 }
 
+fn is_among(disk: &Disk, disks: &[&Disk]) -> bool {
+    disks
+        .iter()
+        .any(|other| other.name == disk.name || other.is_same_device(disk))
+}
+
 fn disks_of<'a>(
     group: &GroupPlan,
     hardware: &'a Hardware,
+    taken: &[&Disk],
 ) -> Result<Option<GroupDisks<'a>>, String> {
     let mut disks = Vec::new();
     for chosen in &group.selectors {
-        let Some(fitting) = hardware.fitting(&chosen.selector) else {
+        let selector = if group.takes_remaining {
+            &Value::Null
+        } else {
+            &chosen.selector
+        };
+        let Some(mut fitting) = hardware.fitting(selector) else {
             return Ok(None);
         };
+        fitting.retain(|disk| !(group.takes_remaining && is_among(disk, taken)));
         if fitting.len() < chosen.count && !hardware.driverless.is_empty() {
             return Ok(None);
         }
@@ -76,6 +109,8 @@ fn disks_of<'a>(
             let (found, wanted) = (fitting.len(), chosen.count);
             return Err(hardware.with_disks(if chosen.selector.is_null() {
                 format!("it needs {wanted} of the machine's {found} disks, but neither `disks` nor param `install-disk` names any")
+            } else if group.takes_remaining {
+                format!("{found} disks remain, but its `count` is {wanted}")
             } else {
                 format!("{} must fit {wanted} of the disks, but fits {found}", chosen.selector)
             }));

@@ -8,15 +8,21 @@ use serde_json::Value;
 
 use super::size::{divide, divide_up};
 use super::{
-    BOOT, DiskGroup, FileSystem, PlannedSize, ROOT, RaidLevel, StorageLayout, Volume, VolumeSize,
+    BOOT, DiskGroup, FileSystem, PlannedSize, REMAINING_DISKS, ROOT, RaidLevel, StorageLayout,
+    Volume, VolumeSize, mount_options,
 };
-use crate::INSTALL_DISK;
+use crate::{Feature, INSTALL_DISK};
 
 const DISKS_MAX: usize = 256;
+
+/// On all disks together. Answer files and `machines storage` have a line for each.
+const PARTITIONS_MAX: usize = 4096;
 
 /// For the GPT at both ends of a disk, and for alignment.
 const TABLE_MIB: i64 = 8;
 const BIOS_MIB: i64 = 4;
+/// blivet refuses more than 2 MiB.
+const VENDOR_BIOS_MIB: i64 = 1;
 const EFI_MIB: i64 = 600;
 const BOOT_MIB: i64 = 2048;
 
@@ -34,6 +40,8 @@ pub struct StoragePlan {
     pub kept_groups: Vec<usize>,
     /// What is likely to be a mistake in the layout.
     pub warnings: Vec<String>,
+    /// Why the OS would not mount all volumes. Such a layout still has a plan, because earlier versions took it.
+    pub errors: Vec<String>,
 }
 
 /// Disks that get the same partitions.
@@ -51,6 +59,8 @@ pub struct GroupPlan {
     pub keep: bool,
     /// Whether the layout says `encrypt: true`.
     pub needs_passphrase: bool,
+    /// Whether it gets the disks that no other group has.
+    pub takes_remaining: bool,
     /// What chooses its disks.
     pub selectors: Vec<DiskSelector>,
     /// The numbers of its disks among those of all groups, from 1.
@@ -91,8 +101,10 @@ pub enum PartitionRole {
 pub struct PartitionPlan {
     /// From 1.
     pub number: usize,
-    /// The name of its array and its LUKS device. No other partition of the plan has it.
+    /// The name of its LUKS device, and mostly of its array. No other partition of the plan has it.
     pub name: String,
+    /// The name of its array.
+    pub array_name: String,
     /// What it is for.
     pub role: PartitionRole,
     /// On each disk.
@@ -124,8 +136,16 @@ pub struct VolumePlan {
 
 impl StorageLayout {
     /// `install_disk` has the disks of the group with `/`, if that names none.
-    pub fn plan(&self, install_disk: Option<&Value>) -> Result<StoragePlan, Vec<String>> {
-        let (mut planner, mut groups, mut problems) = (Planner::default(), Vec::new(), Vec::new());
+    pub fn plan(
+        &self,
+        install_disk: Option<&Value>,
+        schema: u16,
+    ) -> Result<StoragePlan, Vec<String>> {
+        let mut planner = Planner {
+            schema,
+            ..Planner::default()
+        };
+        let (mut groups, mut problems) = (Vec::new(), Vec::new());
         for (group, number) in self.0.iter().zip(1..) {
             match planner.group(group, number, group.disks.as_ref().or(install_disk)) {
                 Ok(planned) => groups.push(planned),
@@ -137,11 +157,13 @@ impl StorageLayout {
                 Err(problem) => problems.push(format!("group {number}: {problem}")),
             }
         }
+        let options = mount_options::check(&self.0);
         let kept = groups.iter().filter(|group| group.keep);
         let plan = StoragePlan {
             kept_groups: kept.map(|group| group.number).collect(),
             groups,
-            warnings: super::validation::warnings(&self.0),
+            warnings: options.warnings,
+            errors: options.errors,
         };
         problems.extend(plan.repeated_selector());
         problems.extend(plan.unstable_name());
@@ -154,6 +176,49 @@ impl StorageLayout {
 }
 
 impl StoragePlan {
+    /// The plan as the installers of vendors take it: with a smaller partition for BIOS, and no array with the name of a
+    /// volume group.
+    #[must_use]
+    pub fn for_vendor_installer(mut self) -> Self {
+        let has_volume_group =
+            |group: &&GroupPlan| group.partitions.iter().any(|partition| partition.is_lvm);
+        let named = self
+            .groups
+            .iter()
+            .filter(|group| group.has_own_name)
+            .filter(has_volume_group);
+        let mut names = UniqueNames(named.map(|group| group.name.clone()).collect());
+        for partition in self
+            .groups
+            .iter_mut()
+            .flat_map(|group| &mut group.partitions)
+        {
+            let suffix = if names.0.contains(&partition.name) {
+                "_md"
+            } else {
+                ""
+            };
+            partition.array_name = names.like(&format!("{}{suffix}", partition.name));
+            if partition.role == PartitionRole::Bios {
+                partition.size.fixed = VENDOR_BIOS_MIB;
+            }
+        }
+        self
+    }
+
+    /// Refuses a plan that is too large to be shown or rendered.
+    pub fn within_limits(self) -> Result<Self, Vec<String>> {
+        let of_group = |group: &GroupPlan| group.disks.len() * group.partitions.len();
+        let partitions: usize = self.groups.iter().map(of_group).sum();
+        if partitions <= PARTITIONS_MAX {
+            return Ok(self);
+        }
+        Err(vec![format!(
+            "the layout has {partitions} partitions on all its disks, and the limit is {PARTITIONS_MAX}; \
+             with `lvm: true`, the volumes of a group need only one on each disk"
+        )])
+    }
+
     fn repeated_selector(&self) -> Option<String> {
         let mut seen = BTreeSet::new();
         let selectors = self.groups.iter().flat_map(|group| &group.selectors);
@@ -167,7 +232,8 @@ impl StoragePlan {
 
     /// The kernel may give the name of a disk that is erased to one that is kept.
     fn unstable_name(&self) -> Option<String> {
-        let selectors = self.groups.iter().flat_map(|group| &group.selectors);
+        let named = self.groups.iter().filter(|group| !group.takes_remaining);
+        let selectors = named.flat_map(|group| &group.selectors);
         let mut paths = selectors.filter_map(|chosen| {
             chosen
                 .selector
@@ -261,6 +327,7 @@ struct Planner {
     group_names: UniqueNames,
     partition_names: UniqueNames,
     disks: usize,
+    schema: u16,
 }
 
 impl Planner {
@@ -294,6 +361,7 @@ impl Planner {
         for (partition, number) in partitions.iter_mut().zip(1..) {
             partition.number = number;
             partition.name = self.partition_names.like(&partition.name);
+            partition.array_name.clone_from(&partition.name);
         }
         let first_disk = self.disks + 1;
         self.disks += count;
@@ -304,6 +372,8 @@ impl Planner {
             is_system: group.is_system(),
             keep: group.keep,
             needs_passphrase: group.encrypt == Some(true),
+            takes_remaining: Feature::RemainingDisks.is_in(self.schema)
+                && disks.is_some_and(|disks| disks == REMAINING_DISKS),
             selectors,
             disks: (first_disk..=self.disks).collect(),
             reserved_mib,
@@ -328,6 +398,7 @@ fn boot_partitions(group: &DiskGroup) -> Vec<PartitionPlan> {
     let partition = |role, name: &str, size, volume: Option<VolumePlan>| PartitionPlan {
         number: 0,
         name: name.to_owned(),
+        array_name: String::new(),
         role,
         size,
         raid: group.raid.and(volume.as_ref()).map(|_| RaidLevel::Raid1),
@@ -396,6 +467,7 @@ fn data_partitions(
     let partition = |name: &str, size, volumes| PartitionPlan {
         number: 0,
         name: name.to_owned(),
+        array_name: String::new(),
         role: PartitionRole::Data,
         size,
         raid: group.raid,

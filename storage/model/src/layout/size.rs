@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-/// Each size is a multiple of this, which is the extent of LVM.
+/// The size of each volume is a multiple of this, which is the extent of LVM.
 const GRAIN: i64 = 4;
 
 /// The size of a volume in a layout.
@@ -81,6 +81,9 @@ impl PlannedSize {
 
     /// The size in a group with this space.
     pub fn in_space(self, space: i64) -> i64 {
+        if self.percent == 0 {
+            return self.fixed;
+        }
         (self.fixed + self.percent.saturating_mul(space) / 100) / GRAIN * GRAIN
     }
 

@@ -26,15 +26,6 @@ const FATAL_OPTIONS: [(&str, &str); 4] = [
     ("/var", "ro"),
 ];
 
-/// The options without a value in mount(8), swapon(8), ext4(5) and xfs(5). A later kernel may know more.
-const KNOWN_OPTIONS: &str = "_netdev acl async atime auto auto_da_alloc barrier block_validity bsdgroups dax defaults \
-    delalloc dev dioread_lock dioread_nolock diratime dirsync discard exec filestreams gqnoenforce gquota group grpid \
-    grpquota i_version inode32 inode64 iversion journal_async_commit journal_checksum largeio lazytime noacl noalign \
-    noatime noauto noauto_da_alloc nobarrier nodelalloc nodev nodiratime nodiscard noexec nofail nogrpid noinit_itable \
-    nolargeio nolazytime noquota norelatime nostrictatime nosuid nosymfollow nouser nouuid owner pqnoenforce pquota \
-    prjquota qnoenforce quota relatime ro rw strictatime suid sw swalloc sync uqnoenforce uquota user user_xattr users \
-    usrquota wsync";
-
 pub(super) fn problems(groups: &[DiskGroup]) -> Vec<String> {
     if groups.len() > GROUPS_MAX || groups.iter().any(|group| group.volumes.len() > VOLUMES_MAX) {
         return vec![format!(
@@ -62,28 +53,6 @@ pub(super) fn problems(groups: &[DiskGroup]) -> Vec<String> {
         );
     }
     problems
-}
-
-/// What is likely to be a mistake.
-pub(super) fn warnings(groups: &[DiskGroup]) -> Vec<String> {
-    let mut warnings = Vec::new();
-    for volume in groups.iter().flat_map(|group| &group.volumes) {
-        let is_known = |option: &str| {
-            option.contains('=')
-                || option.starts_with("x-")
-                || KNOWN_OPTIONS.split(' ').any(|known| known == option)
-        };
-        for option in volume
-            .options
-            .joined()
-            .split(',')
-            .filter(|option| !is_known(option))
-        {
-            let name = volume.name();
-            warnings.push(format!("volume `{name}` has the unknown option `{option}`, with which it may not be mounted"));
-        }
-    }
-    warnings
 }
 
 fn is_made_of(text: &str, others: &str) -> bool {

@@ -6,6 +6,9 @@ use uuid::Uuid;
 use crate::command::Actor;
 use crate::{LOCAL, NodeId, Revision, Timestamp};
 
+/// The path in the timeline by which an installer has asked whether it may write.
+pub const CONFIRM_INSTALL: &str = "meta-data?confirm=install";
+
 /// An order to install a machine, and its progress. A machine has at most one.
 /// When it has ended, the next order replaces it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

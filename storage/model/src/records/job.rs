@@ -275,6 +275,19 @@ impl Job {
         }
     }
 
+    /// Whether a step erases the disks of a run.
+    pub fn erases_disks(&self, run: &Run, step: usize) -> bool {
+        self.task(step)
+            .is_some_and(|task| task.erases_disks == Some(true))
+            && !run.delegates.contains_key(&step)
+    }
+
+    /// Whether any step of a run does.
+    pub fn erases_any(&self, run: &Run) -> bool {
+        self.steps_of(run)
+            .any(|(step, _)| self.erases_disks(run, step))
+    }
+
     /// The steps of a machine, each with its number.
     pub fn steps_of<'a>(&'a self, run: &'a Run) -> impl Iterator<Item = (usize, &'a JobStep)> {
         self.steps

@@ -5,16 +5,22 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
-use crate::{Actor, Bmc, Mac, Machine, Revision, Sealed, Timestamp};
+use crate::{Actor, Bmc, DiskState, Mac, Machine, Revision, Sealed, Timestamp};
 
-/// What is on the disk of a machine, and whether it is in service.
+/// What is on the disks of a machine, and whether it is in service.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Lifecycle {
     /// The machine. This is the key.
     pub machine: Uuid,
-    /// What is on its OS disk.
+    /// What is on the disks of an install that Muster cannot tell.
     pub disk: DiskState,
+    /// What is on the disks that an install or an erase has had, by serial.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub disks: BTreeMap<String, DiskState>,
+    /// Whether its last installer was booted from virtual media.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_installed_by_virtual_media: bool,
     /// Set while it is in maintenance.
     pub maintenance: Option<ServiceNote>,
     /// Set if it is retired.
@@ -40,50 +46,6 @@ impl ServiceNote {
             (Some(known), Some(reason)) => !reason.is_empty() && known.reason != reason,
             _ => known.is_some() || reason.is_some(),
         }
-    }
-}
-
-/// What is on the OS disk of a machine. No request changes it, only the start or the report of an installer or an erase.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub struct DiskState {
-    /// What it has.
-    pub contents: DiskContents,
-    /// The bootenv whose installer has written it.
-    pub bootenv: Option<String>,
-    /// Since when.
-    pub since: Option<Timestamp>,
-    /// While it is partly written: the OS that it had. An installer or an erase may stop before it writes anything.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub former_os: Option<String>,
-    /// Whether its OS was installed with static addresses from the param `network`.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub has_static_addresses: bool,
-}
-
-/// What a disk has.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum DiskContents {
-    /// Anything, also an OS that Muster has not installed.
-    #[default]
-    Unknown,
-    /// Nothing.
-    Erased,
-    /// An installer or an erase has started, and has not succeeded.
-    PartlyWritten,
-    /// An OS.
-    Os,
-}
-
-words!(DiskContents: Unknown = "unknown", Erased = "erased", PartlyWritten = "partly_written", Os = "os");
-
-impl DiskState {
-    /// The bootenv that has installed its OS, if it has one.
-    pub fn os(&self) -> Option<&str> {
-        self.bootenv
-            .as_deref()
-            .filter(|_| self.contents == DiskContents::Os)
     }
 }
 

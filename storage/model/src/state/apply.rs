@@ -72,6 +72,7 @@ impl State {
         let command = &proposal.command;
         self.check_author(context, command)?;
         self.check_revision(proposal.if_match, command)?;
+        self.check_mac_takeovers(command)?;
         let risks = match self.supports(Feature::MachineUses) {
             true => self.risks(command, context.actor),
             false => Vec::new(),

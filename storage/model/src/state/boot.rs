@@ -2,6 +2,7 @@
 
 pub(super) mod arch;
 pub(super) mod install;
+pub(super) mod install_checks;
 pub(super) mod loaders;
 pub(super) mod media;
 pub(super) mod plan;

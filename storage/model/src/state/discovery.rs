@@ -315,6 +315,7 @@ impl State {
             RowKey::Inventory(machine),
             Some(Row::Inventory(Arc::new(inventory))),
         );
+        self.note_inventory(machine);
         self.changed(context, Action::Updated, Subject::Hardware(machine));
         Ok(())
     }

@@ -1,14 +1,16 @@
-//! Maintenance and retirement, which people set. `disk` follows what is on a machine's disk, `status` says where the
+//! Maintenance and retirement, which people set. `disks` follows what is on a machine's disks, `status` says where the
 //! machine stands, and `deleted` keeps what a deletion would lose.
 
 mod deleted;
-mod disk;
+mod disks;
+mod earlier_schemas;
 mod status;
 mod table;
 
 pub use status::MachineStatus;
 pub(super) use table::LifecycleTables;
 
+use std::borrow::Cow;
 use std::sync::Arc;
 
 use uuid::Uuid;
@@ -23,9 +25,9 @@ use crate::{Feature, Lifecycle, ServiceNote};
 
 impl State {
     /// The lifecycle of a machine.
-    pub fn lifecycle(&self, machine: Uuid) -> Lifecycle {
+    pub fn lifecycle(&self, machine: Uuid) -> Cow<'_, Lifecycle> {
         if let Some(known) = self.lifecycles.present.get(&machine) {
-            return Lifecycle::clone(known);
+            return Cow::Borrowed(known);
         }
         let mut blank = Lifecycle {
             machine,
@@ -34,7 +36,7 @@ impl State {
         if !self.supports(Feature::Lifecycle) {
             blank.disk = self.disk_from_installs(machine).unwrap_or_default();
         }
-        blank
+        Cow::Owned(blank)
     }
 
     /// Set while a machine is in maintenance.
@@ -57,7 +59,9 @@ impl State {
                 self.set_maintenance(context, *machine, reason.as_deref())?
             }
             LifecycleCommand::Retirement { machine, reason } => {
-                let mut lifecycle = self.lifecycle(self.named_machine(*machine)?.uuid);
+                let mut lifecycle = self
+                    .lifecycle(self.named_machine(*machine)?.uuid)
+                    .into_owned();
                 if update_note(context, &mut lifecycle.retired, reason.as_deref())? {
                     let action = if reason.is_some() {
                         "retired"
@@ -83,7 +87,9 @@ impl State {
         machine: Uuid,
         reason: Option<&str>,
     ) -> Result<(), Rejection> {
-        let mut lifecycle = self.lifecycle(self.named_machine(machine)?.uuid);
+        let mut lifecycle = self
+            .lifecycle(self.named_machine(machine)?.uuid)
+            .into_owned();
         if !update_note(context, &mut lifecycle.maintenance, reason)? {
             return Ok(());
         }

@@ -25,6 +25,7 @@ mod table;
 mod uses;
 
 pub use audit::journal::TAIL_OCTETS_MAX;
+pub use boot::install_checks::InstallFindings;
 pub use boot::media::no_medium;
 pub use boot::plan::{BootClient, BootPlan, BootTarget};
 pub use boot::signed::{SignedLoader, UsualLoader};
@@ -51,6 +52,7 @@ pub use interfaces::{
 pub use jobs::{AgentAction, Plan, Unavailable};
 pub use lifecycle::MachineStatus;
 pub use load::{DecodedRow, PartialState};
+pub use objects::mac_takeovers::MacTakeover;
 pub use objects::params::{GLOBAL, Kept, Owner, ParamValue, resolve, value_in};
 pub use power::PAUSED;
 pub use row::{Digest, Row, RowKey, RowWrite};

@@ -204,7 +204,7 @@ fn objects() -> Vec<Object> {
             macs: vec![MAC],
             bootenv: "lab".into(),
             profiles: vec!["default".into()],
-            params: BTreeMap::from([("rack".into(), json!({"row": 3, "unit": [1, 2]}))]),
+            params: [("rack".into(), json!({"row": 3, "unit": [1, 2]}))].into(),
             sealed: BTreeMap::new(),
             options: BTreeMap::from([("12".into(), "m1.lab".into())]),
             loaders: loaders(&[(Platform::UefiX64, "boot/grubx64.efi")]),

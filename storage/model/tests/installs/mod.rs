@@ -1,7 +1,5 @@
 //! Rules of installing machines, of locking them, and of what is seen of their boots.
 
-use std::collections::BTreeMap;
-
 use muster_model::command::{PutMode, TokenUse};
 use muster_model::event::Subject;
 use muster_model::schema;

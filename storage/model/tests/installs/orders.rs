@@ -243,7 +243,7 @@ fn another_bootenv_takes_the_order_back() {
     tagged.uuid = M1;
     tagged.macs = vec![MAC];
     tagged.bootenv = "deb".into();
-    tagged.params = BTreeMap::from([("rack".into(), 7.into())]);
+    tagged.params = [("rack".into(), 7.into())].into();
     world.put(Object::Machine(tagged));
     assert_eq!(world.install().phase, InstallPhase::Open);
     world.put(machine("live"));

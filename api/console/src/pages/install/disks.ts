@@ -11,6 +11,7 @@ const UNLESS_LAYOUT = ', unless a profile that you may not read has a storage la
 
 export function inWords(disk: unknown): string {
   if (Array.isArray(disk)) return disk.map(inWords).join(' and ');
+  if (disk === 'remaining') return 'the remaining disks';
   if (typeof disk === 'string') return `the disk \`${disk}\``;
   const [[by, value] = []] = Object.entries(disk ?? {});
   if (!by) return 'the only disk; with several disks, the install stops before it erases one';

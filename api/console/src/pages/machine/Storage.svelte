@@ -1,6 +1,7 @@
-<!-- What the next install does with the disks of a machine, as `muster machines storage` shows it. -->
+<!-- What is on the disks of a machine, and what the next install does with them, as `muster machines storage` shows it. -->
 <script lang="ts">
-  import { read } from '../../api/request';
+  import { read, readAll } from '../../api/request';
+  import Ago from '../../parts/Ago.svelte';
   import Loaded from '../../parts/Loaded.svelte';
   import Notice from '../../parts/Notice.svelte';
   import Said from '../../parts/Said.svelte';
@@ -8,17 +9,49 @@
   import { query } from '../../site/query.svelte';
   import { size } from '../../site/words';
 
+  type SingleDisk = { serial: string; contents: string; bootenv: string | null; since: string | null; kept: boolean };
+
   const ACTIONS: Record<string, string> = {
     erase: 'Erased',
     keep: 'Kept; formatted only if blank',
     ignore: 'Untouched',
     unknown: 'Not known',
   };
+  const CONTENTS: Record<string, string> = {
+    os: 'OS',
+    data: 'Data',
+    erased: 'Erased',
+    partly_written: 'May be partly written',
+    unknown: 'May have data of an earlier install',
+  };
   const MEBIBYTE = 2 ** 20;
 
   const { name, on }: { name: string; on: () => string[] } = $props();
   const storage = query(() => name && (() => read('/machines/{key}/storage', { $: name })), { on: () => on() });
+  // An older node does not know the field, and a role may hide it.
+  const search = () =>
+    readAll<{ disks?: SingleDisk[] }>('/search/machines', { where: `name=${JSON.stringify(name)}`, fields: 'disks' });
+  const found = query(() => name && search, { on: () => on() });
+  const disks = $derived(found.value?.items[0]?.disks);
 </script>
+
+{#if disks?.length}
+  <section class="stack">
+    <h2>What is on the disks</h2>
+    <Table label="Contents of the disks" columns={['Serial', 'Contents', 'Bootenv', 'Since']}>
+      {#each disks as disk (disk.serial)}
+        <tr>
+          <td class="mono">{disk.serial}</td>
+          <td>{CONTENTS[disk.contents] ?? disk.contents}{disk.kept ? ', kept' : ''}</td>
+          <td>{disk.bootenv ?? ''}</td>
+          <td
+            >{#if disk.since}<Ago time={disk.since} />{/if}</td
+          >
+        </tr>
+      {/each}
+    </Table>
+  </section>
+{/if}
 
 <Loaded answer={storage}>
   {#snippet children({ devices, problems, notes })}

@@ -197,11 +197,7 @@ impl<'a> Renaming<'a> {
             let mut draft = rename.draft.clone();
             draft.fields.insert("name".to_owned(), (*name).into());
             draft.read_at = None;
-            Some(Sent {
-                index: rename.index,
-                draft: Ok(draft),
-                expectation: None,
-            })
+            Some(Sent::new(rename.index, Ok(draft), None))
         });
         let bundle = Bundle {
             app: self.bundle.app,

@@ -6,9 +6,9 @@
 {% include "common/redact.sh" %}
 {% include "common/confirm-install.sh" %}
 {% include "common/disks.sh" %}
-{% include "common/forget.sh" %}
 {% include "common/volume-group.sh" %}
 {% include "common/storage.sh" %}
+{% include "common/prepare-disks.sh" %}
 {% include "common/storage-mount-kept.sh" %}
 {% include "common/boot-entries.sh" %}
 {% include "common/boot-order.sh" %}
@@ -71,14 +71,9 @@ prepare() {
     system_disks=$members{{ system.number }}
     check_room
     pieces 1 >/dev/null || again "no node sends the root archive"
-    muster_confirm_install || again "no node has confirmed the install"
 }
 
 build_storage() {
-    {%- if storage_plan.kept_groups %}
-    muster_make_kept
-    {%- endif %}
-    for disk in $erased; do forget "${disk#/dev/}"; done
     records=$muster_storage/erased step=muster_make partition_name=muster
     {%- for group in storage_plan.groups %}{% if not group.keep %}
     muster_group{{ group.number }}
@@ -88,6 +83,8 @@ build_storage() {
 run_steps() {
     set -e
     prepare
+    # shellcheck disable=SC2086 # $erased is a list.
+    muster_prepare_disks $erased || again "the disks were not prepared"
     tell "installing on $erased"
     build_storage
     mount_target

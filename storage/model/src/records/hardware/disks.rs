@@ -58,6 +58,20 @@ impl Hardware {
         }
     }
 
+    /// The disk with this serial.
+    pub fn disk_with_serial(&self, serial: &str) -> Option<&Disk> {
+        self.disks.iter().find(|disk| disk.key() == serial)
+    }
+
+    /// Whether a disk has a serial that only other paths to it share.
+    pub fn is_named_by_serial(&self, disk: &Disk) -> bool {
+        let mut same = self
+            .disks
+            .iter()
+            .filter(|other| other.serial == disk.serial);
+        !disk.serial.is_empty() && same.all(|other| other == disk || other.is_same_device(disk))
+    }
+
     fn why_not(&self, item: &Value, count: usize) -> String {
         let problem = match (item, count) {
             (Value::Null, _) => {
@@ -179,6 +193,20 @@ fn megabytes(text: &str) -> Option<RangeInclusive<u64>> {
 }
 
 impl Disk {
+    /// Whether it is neither a SAN nor a USB disk.
+    pub fn is_built_in(&self) -> bool {
+        !self.removable && !self.remote
+    }
+
+    /// Its serial, or else its name.
+    pub fn key(&self) -> &str {
+        if self.serial.is_empty() {
+            &self.name
+        } else {
+            &self.serial
+        }
+    }
+
     /// Its size, rounded down.
     pub fn mebibytes(&self) -> i64 {
         i64::try_from(self.size_mb.saturating_mul(1_000_000) >> 20).unwrap_or(i64::MAX)

@@ -15,9 +15,9 @@ use crate::rules::{check_attempts, check_reason, invalid, not_found};
 use crate::state::row::{Row, RowKey};
 use crate::state::table::{Context, State};
 use crate::{
-    Alert, AlertKind, Attempt, Bootenv, Content, DiskContents, Ended, Feature, Install,
-    InstallPhase, LOCAL, Lock, Machine, MachineClaim, NodeId, Object, ObjectKind, Served, Status,
-    Step, Timestamp, Verdict,
+    Alert, AlertKind, Attempt, Bootenv, Content, Ended, Feature, Install, InstallPhase, LOCAL,
+    Lock, Machine, MachineClaim, NodeId, Object, ObjectKind, Served, Status, Step, Timestamp,
+    Verdict,
 };
 
 /// How long after its last script an attempt can continue, if no node reported that it sent the kernel. After this time
@@ -271,7 +271,7 @@ impl State {
         };
         if let Some(mut install) = self.install(machine).filter(open).cloned() {
             install.started = true;
-            self.note_install(&install, DiskContents::PartlyWritten);
+            self.note_install_start(&install);
             self.put_install(install);
         }
     }
@@ -294,11 +294,7 @@ impl State {
         let token = match self.install(machine).cloned() {
             Some(install) if install.admits(verdict.attempt) => {
                 let why = format!("{reason} in attempt {}", install.attempt);
-                let contents = match verdict.status {
-                    Status::Done | Status::Unconfirmed => DiskContents::Os,
-                    Status::Failed => DiskContents::PartlyWritten,
-                };
-                self.note_install(&install, contents);
+                self.note_install_end(&install, verdict.status);
                 self.end_install(context, install, phase, &why, node);
                 TokenUse::Used
             }
@@ -456,6 +452,7 @@ impl State {
         let step = Step::Install { phase, why };
         self.note(context, install.machine, node, step);
         if phase == InstallPhase::Failed {
+            self.note_install_failure(&install);
             let alert = Alert {
                 node: node.unwrap_or_default(),
                 trouble: AlertKind::InstallFailed {

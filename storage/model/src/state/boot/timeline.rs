@@ -74,8 +74,10 @@ impl State {
         }
         for Seen { machine, at, step } in seen {
             if self.machine_with_uuid(*machine).is_some() {
-                if matches!(step, Step::Kernel { .. }) {
-                    self.start_attempt(*machine, *at);
+                match step {
+                    Step::Kernel { .. } => self.start_attempt(*machine, *at),
+                    Step::File { path } => self.note_fetched_file(*machine, path, *at),
+                    _ => {}
                 }
                 self.append(context, *machine, *at, Some(node), step.clone());
             }

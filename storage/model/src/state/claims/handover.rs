@@ -39,7 +39,7 @@ impl State {
         })
     }
 
-    /// The first `count` of these machines on which the claim workflow can run, so that one of them blocks no pool.
+    /// The first `count` of these machines that the pool can prepare and erase, so that one of them blocks no pool.
     pub(super) fn first_preparable(
         &self,
         order: &ClaimOrder,
@@ -52,23 +52,40 @@ impl State {
             if chosen.len() == count || refusals.len() == UNFIT_MAX {
                 break;
             }
-            let job = self.claim_job(order, user, machine);
-            match job.and_then(|job| {
-                self.plan(&job, &MachinePool::actor(&order.pool), self.time())
-                    .refusal()
-            }) {
+            match self.why_unclaimable(order, user, machine) {
                 Some(why) => refusals.push(why),
                 None => chosen.push(machine.uuid),
             }
         }
         match refusals.first().filter(|_| chosen.len() < count) {
             Some(why) => Err(Rejection::NoMachines(format!(
-                "pool `{}` has too few machines that its claim workflow can run on; tell an operator that {}",
-                order.pool,
-                in_one_line(why)
+                "pool `{}` has too few machines that {why}",
+                order.pool
             ))),
             None => Ok(chosen),
         }
+    }
+
+    /// Completes the sentence "The pool has too few machines that …".
+    fn why_unclaimable(
+        &self,
+        order: &ClaimOrder,
+        user: &Actor,
+        machine: &Machine,
+    ) -> Option<String> {
+        if let Some(why) = self.spared_after_claim(order, machine) {
+            return Some(format!(
+                "it can erase after this claim; tell an operator that {why}"
+            ));
+        }
+        let job = self.claim_job(order, user, machine)?;
+        let why = self
+            .plan(&job, &MachinePool::actor(&order.pool), self.time())
+            .refusal()?;
+        Some(format!(
+            "its claim workflow can run on; tell an operator that {}",
+            in_one_line(&why)
+        ))
     }
 
     /// Orders the claim workflow for a machine that has just been claimed.

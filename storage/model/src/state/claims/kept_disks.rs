@@ -13,10 +13,16 @@ impl State {
         machine: &Machine,
         plan: &StoragePlan,
     ) -> Option<String> {
-        self.pooled(machine.uuid)
+        let pooled = self
+            .pooled(machine.uuid)
             .filter(|pooled| pooled.is_held() || !pooled.is_withdrawn)?;
-        let inventory = self.inventory(machine.uuid);
-        let hardware = inventory.map(|inventory| &inventory.sighting.hardware);
+        if self
+            .get::<MachinePool>(&pooled.pool)
+            .is_some_and(|pool| pool.allow_unerased_disks)
+        {
+            return None;
+        }
+        let hardware = self.hardware(machine.uuid);
         // The trial of a claim passes a machine that has the claim's params, and those do not steer a release.
         let stored = self.machine_with_uuid(machine.uuid);
         let listed = self.plain_param_without_claim(stored, ERASE_DISKS);

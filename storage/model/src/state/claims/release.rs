@@ -11,8 +11,8 @@ use crate::state::PAUSED;
 use crate::state::row::{Row, RowKey};
 use crate::state::table::{Context, State};
 use crate::{
-    Actor, Alert, AlertKind, Feature, InstallPhase, LOCAL, MachineClaim, MachinePool, NodeId,
-    Object, PoolPhase, Pooled, Revision, RunPhase, Work,
+    Actor, Alert, AlertKind, Feature, InstallPhase, LOCAL, Machine, MachineClaim, MachinePool,
+    NodeId, Object, PoolPhase, Pooled, Revision, Run, RunPhase, Work,
 };
 
 impl State {
@@ -300,12 +300,7 @@ impl State {
     fn order_release(&mut self, context: Context<'_>, pooled: &Pooled) -> Result<u64, Rejection> {
         let pool = self.get::<MachinePool>(&pooled.pool);
         let workflow = pool.map_or(MachinePool::DEFAULT_WORKFLOW, MachinePool::workflow);
-        let order = JobOrder {
-            name: workflow.to_owned(),
-            machines: vec![pooled.machine],
-            power: self.can_be_restarted(self.named_machine(pooled.machine)?),
-            ..JobOrder::default()
-        };
+        let order = self.release_order(workflow, self.named_machine(pooled.machine)?);
         let actor = MachinePool::actor(&pooled.pool);
         let ordering = Context {
             actor: &actor,
@@ -316,6 +311,15 @@ impl State {
             self.dismiss(pooled.machine);
         }
         Ok(job)
+    }
+
+    pub(super) fn release_order(&self, workflow: &str, machine: &Machine) -> JobOrder {
+        JobOrder {
+            name: workflow.to_owned(),
+            machines: vec![machine.uuid],
+            power: self.can_be_restarted(machine),
+            ..JobOrder::default()
+        }
     }
 
     /// Whether a release begins with a restart by the controller, and never comes back to the holder's system.
@@ -364,7 +368,10 @@ impl State {
             return self.follow_handover(context, &run, pooled);
         }
         let (phase, why) = match run.phase {
-            RunPhase::Done => return self.end_release(context, &pooled),
+            RunPhase::Done => match self.spared_in_the_end(&run) {
+                Some(why) => (PoolPhase::Failed, why),
+                None => return self.end_release(context, &pooled, &run),
+            },
             RunPhase::Cancelled => (PoolPhase::Failed, format!("job {job} was cancelled")),
             RunPhase::Failed | RunPhase::Interrupted | RunPhase::Dropped => {
                 (PoolPhase::Failed, format!("job {job}: {}", run.message()))
@@ -405,9 +412,9 @@ impl State {
     }
 
     /// The holder's agent may have lasted until now. Only it can restart a machine that has no controller.
-    fn end_release(&mut self, context: Context<'_>, pooled: &Pooled) {
+    fn end_release(&mut self, context: Context<'_>, pooled: &Pooled, run: &Run) {
         self.dismiss_before(pooled.machine, pooled.revision);
-        self.note_release(pooled);
+        self.note_release(pooled, run);
         if pooled.is_withdrawn {
             return self.leave_pool(context, pooled.machine);
         }

@@ -100,6 +100,9 @@ impl State {
         if is_new(Feature::Lifecycle) {
             self.derive_disks();
         }
+        if is_new(Feature::DiskStates) {
+            self.name_disks();
+        }
         if is_new(Feature::GuardedClaims) {
             self.derive_reuses();
             self.doubt_restored_claims(context);

@@ -10,8 +10,9 @@ use crate::event::Action;
 use crate::state::table::{Context, State};
 use crate::state::{Budget, MachineUse, PAUSED};
 use crate::{
-    Command, Discovered, DiscoveryReport, DiscoveryRule, DiskChoice, Expected, INSTALL_DISK,
-    Kind as _, Mac, Machine, Mark, Object, ObjectKind, Reservation, Revision, Timestamp, Work,
+    Command, Discovered, DiscoveryReport, DiscoveryRule, DiskChoice, Expected, Feature,
+    INSTALL_DISK, Kind as _, Mac, Machine, Mark, Object, ObjectKind, Reservation, Revision,
+    Timestamp, Work,
 };
 
 /// The time that the limit of a rule is for, in seconds.
@@ -269,6 +270,20 @@ impl State {
                 Work::Install(bootenv) => Some(bootenv),
                 _ => None,
             }));
+        }
+        for bootenv in bootenvs
+            .iter()
+            .filter_map(|name| self.bootenv(name))
+            .filter(|_| self.supports(Feature::DiskStates))
+        {
+            let findings = self.check_install(machine, bootenv, |name| {
+                self.plain_param(Some(machine), name)
+            });
+            findings
+                .errors
+                .into_iter()
+                .next()
+                .map_or(Ok(()), |why| Err(of_rule(why)))?;
         }
         bootenvs.iter().try_for_each(
             |bootenv| match self.disk_choice(machine, bootenv, sighting) {

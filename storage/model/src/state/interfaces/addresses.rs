@@ -185,7 +185,11 @@ impl State {
         else {
             return found;
         };
-        let is_certain = is_installing || self.lifecycle(machine.uuid).disk.has_static_addresses;
+        let is_certain = is_installing
+            || self
+                .lifecycle(machine.uuid)
+                .all_disks()
+                .any(|disk| disk.has_static_addresses);
         let is_of_tenant = self.networks.is_of_tenant(source);
         let has_lease_in = |prefix: IpNet| {
             dynamic.iter().any(|other| {

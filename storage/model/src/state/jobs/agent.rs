@@ -11,8 +11,8 @@ use super::plan::BOOT_SECS;
 use crate::command::{JobCommand, Rejection};
 use crate::state::table::{Context, State};
 use crate::{
-    AgentProcess, DiskContents, Environment, InstallPhase, Job, LOCAL, NextAction, Revision, Run,
-    RunPhase, Start, StepOutcome, Work,
+    AgentProcess, Environment, InstallPhase, Job, LOCAL, NextAction, Revision, Run, RunPhase,
+    Start, StepOutcome, Work,
 };
 
 /// How long after the time-out of a script its result may still be on its way, in seconds.
@@ -231,7 +231,7 @@ impl State {
             by,
         });
         if run.after_reboot.is_none() {
-            self.note_script(&job, &run, DiskContents::PartlyWritten);
+            self.note_script_start(&job, &run);
         }
         self.set_phase(context, Run { start, ..run }, RunPhase::Running, Some(secs));
         Ok(())

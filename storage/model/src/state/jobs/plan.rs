@@ -18,7 +18,7 @@ use uuid::Uuid;
 use crate::command::{Actor, JobOrder};
 use crate::state::State;
 use crate::state::budgets::{Budget, row_cost, too_costly};
-use crate::{Feature, Hardware, Job, Machine, Run, Timestamp, cost};
+use crate::{Feature, Hardware, Job, Machine, MachinePool, Run, Timestamp, cost};
 
 /// How long a step waits for its machine, in seconds. Large machines need ten minutes for their firmware alone.
 pub(super) const BOOT_SECS: u32 = 1800;
@@ -103,6 +103,7 @@ impl State {
             unavailable: BTreeMap::new(),
         };
         let choosers = steps::lay_out(self, &mut plan, order);
+        self.settle_erasing_tasks(&mut plan.job);
         let cost_of_runs = machines::add(self, &mut plan, &choosers, machines);
         for why in profile_locks::conflicts(self, &plan) {
             plan.refuse(why);
@@ -110,6 +111,20 @@ impl State {
         plan.check_disks(&order.disks);
         plan.check_cost(self, cost_of_runs);
         plan
+    }
+}
+
+impl State {
+    /// Decides once which tasks of a job erase its disks.
+    pub(in crate::state) fn settle_erasing_tasks(&self, job: &mut Job) {
+        if self.supports(Feature::DiskStates) {
+            let is_release = self.all::<MachinePool>().any(|pool| {
+                job.name == pool.workflow() && job.ordered_by == MachinePool::actor(&pool.name)
+            });
+            job.tasks
+                .values_mut()
+                .for_each(|task| task.settle_erases_disks(is_release));
+        }
     }
 }
 

@@ -11,8 +11,8 @@ use crate::state::budgets::{Budget, row_cost};
 use crate::state::row::{Row, RowKey};
 use crate::state::table::{Context, State};
 use crate::{
-    DiskContents, Feature, Job, NextAction, Object, Output, ParamsMut, Profile, Revision, Run,
-    RunPhase, StepOutcome, StepResult,
+    Feature, Job, NextAction, Object, Output, ParamsMut, Profile, Revision, Run, RunPhase,
+    StepOutcome, StepResult,
 };
 
 impl StepResult {
@@ -70,7 +70,7 @@ impl State {
             return self.settle_job(context, &job);
         }
         if report.sequel == Some(NextAction::Next) {
-            self.note_script(&job, &run, DiskContents::Erased);
+            self.note_script_success(&job, &run);
         }
         let accepted = self.accept(context, &job, &run, report);
         match &accepted {

@@ -7,7 +7,7 @@ use uuid::Uuid;
 
 use crate::expression::{self, Known, Variable, When};
 use crate::state::State;
-use crate::{Block, Job, LOCAL, Machine, Output, OutputValue, Run};
+use crate::{Block, Feature, Job, LOCAL, Machine, Output, OutputValue, PowerAction, Run};
 
 static NO_PARAMS: BTreeMap<String, Value> = BTreeMap::new();
 
@@ -22,6 +22,8 @@ pub(super) struct Variables<'a> {
     profile: Option<&'a str>,
     /// Without it, the machine sees only its own outputs.
     run: Option<&'a Run>,
+    /// What the step does, for the condition of a power step.
+    power: Option<PowerAction>,
 }
 
 impl<'a> Variables<'a> {
@@ -38,6 +40,7 @@ impl<'a> Variables<'a> {
             params,
             profile: None,
             run: None,
+            power: None,
         }
     }
 
@@ -59,6 +62,7 @@ impl<'a> Variables<'a> {
         Self {
             profile: run.profile(block.from).filter(|_| is_single),
             run: Some(run),
+            power: job.power_action(block.from).filter(|_| is_single),
             ..Self::at_order(state, job, &block.params, machine)
         }
     }
@@ -79,11 +83,22 @@ impl<'a> Variables<'a> {
             Variable::Label(name) => label(name).map_or(Known::Undefined, |it| Known::text(it)),
             Variable::MachineName => Known::text(&self.machine.name),
             Variable::HasAgent => Known::Value(self.state.has_agent(self.machine).into()),
-            Variable::HasController => Known::Value(self.machine.bmc.is_some().into()),
+            Variable::HasController => Known::Value(self.has_controller().into()),
             Variable::JobFailed => {
                 Known::Value(self.run.is_some_and(|it| it.failure.is_some()).into())
             }
         }
+    }
+
+    /// Wake-on-LAN counts as a BMC, except for a step that it cannot do.
+    fn has_controller(&self) -> bool {
+        let (state, machine) = (self.state, self.machine);
+        let is_beyond_waking = state.supports(Feature::WakeOnlySteps)
+            && state.can_only_wake(machine)
+            && self
+                .power
+                .is_some_and(|action| state.driver_refusal(machine, action).is_some());
+        machine.bmc.is_some() && !is_beyond_waking
     }
 
     fn param(&self, name: &str) -> Known {

@@ -63,7 +63,7 @@ impl State {
         // The secure params of a purpose are the credentials of the cluster that the machine was in.
         self.strip_purposes(&mut stripped);
         let deleted = DeletedMachine {
-            lifecycle: self.lifecycle(machine.uuid),
+            lifecycle: self.lifecycle(machine.uuid).into_owned(),
             revision: context.revision,
             at: context.at,
             is_pruned: false,
@@ -121,14 +121,22 @@ impl State {
     }
 
     pub(super) fn restore_disk(&mut self, uuid: Uuid) -> Result<(), Rejection> {
-        let (machine, known) = (self.named_machine(uuid)?, self.lifecycle(uuid));
+        let (machine, known) = (self.named_machine(uuid)?, self.lifecycle(uuid).into_owned());
         let newest = self
             .deleted_machines()
             .filter(|deleted| deleted.is_hardware_of(machine))
             .max_by_key(|deleted| deleted.revision);
-        if let Some(deleted) = newest.filter(|_| known.disk.contents == DiskContents::Unknown) {
-            let disk = deleted.lifecycle.disk.clone();
-            self.put_lifecycle(Lifecycle { disk, ..known });
+        if let Some(deleted) = newest.filter(|_| {
+            known
+                .all_disks()
+                .all(|disk| disk.contents == DiskContents::Unknown)
+        }) {
+            let Lifecycle { disk, disks, .. } = deleted.lifecycle.clone();
+            self.put_lifecycle(Lifecycle {
+                disk,
+                disks,
+                ..known
+            });
         }
         Ok(())
     }

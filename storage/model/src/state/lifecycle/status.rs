@@ -1,8 +1,9 @@
-//! The one status of a machine. It follows from its requests, its reports and what is on its disk.
+//! The one status of a machine. It follows from its requests, its reports and what is on its disks.
 
 use crate::state::table::State;
 use crate::{
-    DiskContents, DiskState, Install, InstallPhase, LOCAL, Machine, PoolPhase, Pooled, ServiceNote,
+    DiskContents, DiskState, Feature, Install, InstallPhase, LOCAL, Lifecycle, Machine, PoolPhase,
+    Pooled, ServiceNote,
 };
 
 /// The most characters of an installer's report in a reason.
@@ -89,20 +90,25 @@ impl State {
         if let Some(note) = &lifecycle.maintenance {
             return (MachineStatus::Maintenance, reason_of(note));
         }
-        let retired = lifecycle.retired.filter(|_| self.claim_of(uuid).is_none());
+        let retired = lifecycle
+            .retired
+            .as_ref()
+            .filter(|_| self.claim_of(uuid).is_none());
         let has_new_use = |pooled: &&Pooled| {
             pooled.is_reused
                 && (self.active_install(uuid).is_some()
-                    || lifecycle.disk.since >= Some(pooled.since))
+                    || lifecycle
+                        .all_disks()
+                        .any(|disk| disk.since >= Some(pooled.since)))
         };
         self.pooled(uuid)
             .filter(|pooled| !has_new_use(pooled))
             .and_then(status_in_pool)
             .or_else(|| self.active_install(uuid).map(status_of_install))
             .or_else(|| self.status_of_erase(machine))
-            .or_else(|| retired.map(|note| (MachineStatus::Retired, reason_of(&note))))
+            .or_else(|| retired.map(|note| (MachineStatus::Retired, reason_of(note))))
             .or_else(|| self.status_of_bootenv(machine))
-            .unwrap_or_else(|| self.status_of_disk(machine, &lifecycle.disk))
+            .unwrap_or_else(|| self.status_of_disks(machine, &lifecycle))
     }
 
     fn status_of_erase(&self, machine: &Machine) -> Option<Explained> {
@@ -137,7 +143,8 @@ impl State {
         Some((status, format!("its bootenv is {name}")))
     }
 
-    fn status_of_disk(&self, machine: &Machine, disk: &DiskState) -> Explained {
+    fn status_of_disks(&self, machine: &Machine, lifecycle: &Lifecycle) -> Explained {
+        let disk = &lifecycle.disk_summary(self.hardware(machine.uuid));
         let install = self.install(machine.uuid);
         if let Some(why) = install.and_then(|install| self.install_failure(install, disk)) {
             return (MachineStatus::Failed, why);
@@ -151,12 +158,24 @@ impl State {
                 format!("{writer}, whose installer cannot report its result"),
             ),
             DiskContents::Os => (MachineStatus::Installed, writer.to_owned()),
+            DiskContents::PartlyWritten
+                if self.supports(Feature::DiskStates)
+                    && disk.bootenv.is_some()
+                    && !disk.may_be_written =>
+            {
+                (
+                    MachineStatus::Failed,
+                    format!("{writer} was stopped, and is not known to have written"),
+                )
+            }
             DiskContents::PartlyWritten => (
                 MachineStatus::Failed,
                 format!("{writer} has started on its disk, and has not finished"),
             ),
             DiskContents::Erased => (MachineStatus::Erased, "it has no OS".to_owned()),
-            DiskContents::Unknown => (MachineStatus::Unknown, "no install is on record".to_owned()),
+            DiskContents::Unknown | DiskContents::Data => {
+                (MachineStatus::Unknown, why_unknown(lifecycle))
+            }
         }
     }
 
@@ -186,6 +205,19 @@ impl State {
                 .collect(),
         )
     }
+}
+
+fn why_unknown(lifecycle: &Lifecycle) -> String {
+    let has_data = lifecycle
+        .disks
+        .values()
+        .any(|disk| disk.contents != DiskContents::Erased);
+    if has_data {
+        "not all of its disks are erased"
+    } else {
+        "no install is on record"
+    }
+    .to_owned()
 }
 
 fn reason_of(note: &ServiceNote) -> String {

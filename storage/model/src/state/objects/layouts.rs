@@ -1,9 +1,13 @@
 //! Which storage layout a machine has.
 
+use std::collections::BTreeSet;
+
 use serde_json::Value;
 
 use crate::layout::{INSTALL_STORAGE, LAYOUT_FORMAT, StorageLayout, StoragePlan};
-use crate::{Content, DiskChoice, Feature, Hardware, INSTALL_DISK, Machine, Medium, State};
+use crate::{
+    Content, DiskChoice, Feature, Hardware, INSTALL_DISK, Machine, Medium, ObjectKind, State,
+};
 
 /// The content pack that declares the params of installs.
 const COMMON: &str = "common";
@@ -11,12 +15,38 @@ const COMMON: &str = "common";
 /// The fact of a medium that has a root archive.
 const ROOT_ARCHIVE: &str = "root";
 
+impl Medium {
+    /// Whether it has a root archive, which Muster's own script installs.
+    fn has_root_archive(&self) -> bool {
+        self.facts.contains_key(ROOT_ARCHIVE)
+    }
+}
+
 impl State {
     /// The name that a param of installs has in this site. It has another one if the site used its name before.
     pub fn install_param<'a>(&'a self, name: &'a str) -> &'a str {
         let common = self.get::<Content>(COMMON);
         let renamed = common.and_then(|common| common.renamed.get(&format!("param/{name}")));
         renamed.map_or(name, String::as_str)
+    }
+
+    /// Whether the site has declared a param itself, and may mean something else by its name than the built-in packs.
+    pub fn is_own_param(&self, name: &str) -> bool {
+        self.param(name).is_some() && !self.all::<Content>().any(|pack| pack.uses_param(name))
+    }
+
+    /// Whether an object belongs to a pack that requires `common`, as the built-in OSes and their copies do.
+    pub(in crate::state) fn builds_on_common(&self, kind: ObjectKind, key: &str) -> bool {
+        let mut open = Vec::from_iter(self.content_with(kind, key));
+        let mut seen = BTreeSet::new();
+        while let Some(pack) = open.pop() {
+            let new = pack
+                .requires
+                .iter()
+                .filter(|name| seen.insert(name.as_str()));
+            open.extend(new.filter_map(|name| self.get::<Content>(name)));
+        }
+        seen.contains(COMMON)
     }
 
     /// The param with the storage layout, if the site has declared it as one.
@@ -44,11 +74,19 @@ impl State {
     ) -> Option<Result<StoragePlan, Vec<String>>> {
         let given = param(self.layout_param()?).map(StorageLayout::read);
         let layout = given.and_then(Result::transpose).or_else(|| {
-            medium?.facts.get(ROOT_ARCHIVE)?;
+            medium.filter(|medium| medium.has_root_archive())?;
             let preset = param(self.install_param("install-layout")).and_then(Value::as_str);
             Some(Ok(StorageLayout::of_preset(preset)))
         })?;
-        let plan = layout.and_then(|layout| layout.plan(param(INSTALL_DISK)));
+        let plan = layout.and_then(|layout| layout.plan(param(INSTALL_DISK), self.schema()));
+        let is_of_vendor = medium.is_some_and(|medium| !medium.has_root_archive());
+        let plan = plan.map(|plan| {
+            if is_of_vendor {
+                plan.for_vendor_installer()
+            } else {
+                plan
+            }
+        });
         Some(plan.and_then(|plan| {
             let problem = machine.and_then(|machine| self.kept_beyond_release(machine, &plan));
             problem.map_or(Ok(plan), |problem| Err(vec![problem]))

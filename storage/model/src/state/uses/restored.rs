@@ -133,7 +133,7 @@ impl State {
     }
 
     /// Whether a machine has a step left in its job that destroys data.
-    pub(super) fn may_still_erase(&self, run: &Run) -> bool {
+    pub(in crate::state) fn may_still_erase(&self, run: &Run) -> bool {
         // A retry after a clean-up begins its workflow again.
         let first = run
             .failure

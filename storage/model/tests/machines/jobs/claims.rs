@@ -197,6 +197,32 @@ fn what_a_claim_brings_goes_with_it() {
 }
 
 #[test]
+fn a_release_does_not_try_to_switch_off_a_machine_that_can_only_be_woken() {
+    let mut world = lab(1);
+    let [on, off] =
+        ["on", "off"].map(|action| json!({"power": action, "when": "machine.has_controller"}));
+    world.workflow(
+        "release",
+        json!([on, {"boot": "ram"}, {"task": "erase"}, off]),
+    );
+    world.put("pool", json!({"name": "lab"}));
+    world.put("driver", json!({"name": "wake", "protocol": "wol"}));
+    world.run(world.changed(
+        "m1",
+        json!({"bmc": {"driver": "wake", "address": mac(1)}, "params": {"erase-disks": ["D1"]}}),
+    ));
+    world.run(claim("a", 1));
+    world.run(release("a"));
+    assert_eq!(world.pool_phases(), "releasing");
+    let (job, _) = world.state.job(world.job()).unwrap();
+    let steps = job.steps_of(world.run_of("m1"));
+    assert_eq!(
+        Vec::from_iter(steps.filter_map(|(step, _)| job.power_action(step))),
+        [PowerAction::On]
+    );
+}
+
+#[test]
 fn a_release_uses_a_controller_if_there_is_one_and_else_the_agent_of_the_holder() {
     for has_controller in [true, false] {
         let mut world = lab(1);
@@ -387,13 +413,17 @@ fn a_machine_in_a_pool_keeps_only_disks_that_its_release_erases() {
     world.steer(Steering::Cancel, &[]);
     for (erased, phase) in [
         (json!(["DISK1", "DATA"]), "release_failed"),
-        (json!(["DISK1", "LUN"]), "releasing"),
+        (json!(["DISK1", "LUN", "DATA"]), "releasing"),
     ] {
         let params = json!({"erase-disks": erased, "install-storage": keeping("LUN")});
         world.put("profile", json!({"name": "global", "params": params}));
         world.run(release_by_name(machine));
         assert_eq!(world.pool_phases(), phase);
     }
+    world.put(
+        "profile",
+        json!({"name": "global", "params": {"erase-disks": ["DISK1", "LUN"]}}),
+    );
     assert!(problems(&world, keeping("DATA")).unwrap()[0].contains("serial `DATA`"));
 }
 

@@ -1,12 +1,14 @@
 //! Two tenants, an operator and the nodes send every command that touches a machine, in an order that a seed draws. No
 //! disk is erased or handed on unless its user has asked for that, or somebody was told whose it is (invariant 19).
 //!
-//! `commands` lists those commands, `oracle` knows the real machines, and `requests` tells it who has agreed to what. The
+//! `commands` lists those commands, `oracle` knows the real machines, `drives` their single disks, and
+//! `requests` tells it who has agreed to what. The
 //! other modules have the steps.
 
 mod claims;
 mod commands;
 mod disks;
+mod drives;
 mod nodes;
 mod objects;
 mod oracle;
@@ -36,7 +38,7 @@ const OPERATOR: User = "admin";
 const TENANTS: [User; 2] = ["ann", "bob"];
 const INSTALLERS: [&str; 3] = ["deb", "deb", "rpm"];
 
-/// A deliberate bug, or a rule of 0.6.0.
+/// A deliberate bug, or the rules of an earlier release.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Mutant {
     RestoreKeepsInstalls,
@@ -44,6 +46,7 @@ enum Mutant {
     BulkInstallAsksLastRequest,
     ExportBringsPurposes,
     Schema7,
+    Schema8,
 }
 
 struct History {
@@ -60,15 +63,28 @@ struct History {
     /// The names of the commands that were accepted.
     accepted: BTreeSet<&'static str>,
     erased: usize,
+    /// Whether the pool hands on disks that its releases do not erase.
+    hands_on: bool,
 }
 
 /// A site without machines. Some seeds have the protection, and some a claim workflow.
-fn site_of(seed: u64, schema: u16) -> World {
+fn site_of(seed: u64, schema: u16, hands_on: bool) -> World {
     let mut world = site_with_schema(schema, 0);
     world.declare_purpose();
+    let takes_layout = world.state.supports(Feature::DiskStates).then_some(true);
+    for name in ["deb", "rpm"] {
+        world.put(
+            "bootenv",
+            json!({"name": name, "kernel": "k", "installs": true, "takes_layout": takes_layout}),
+        );
+    }
     world.put(
-        "bootenv",
-        json!({"name": "rpm", "kernel": "k", "installs": true}),
+        "param",
+        json!({"name": "install-storage", "schema": {"format": "storage-layout"}}),
+    );
+    world.put(
+        "task",
+        json!({"name": "purge", "script": "purge {{ job.disks }}", "destroys": true}),
     );
     world.put(
         "task",
@@ -78,12 +94,12 @@ fn site_of(seed: u64, schema: u16) -> World {
         "task",
         json!({"name": "wipe", "script": "true", "destroys": true}),
     );
-    world.workflow("release", json!([{"task": "wipe"}]));
+    world.workflow("release", json!([{"task": "purge"}]));
     world.workflow("prepare", json!([{"task": "once"}]));
     let prepares = seed.is_multiple_of(3) && world.state.supports(Feature::GuardedClaims);
     world.put(
         "pool",
-        json!({"name": "lab", "claim_workflow": prepares.then_some("prepare")}),
+        json!({"name": "lab", "claim_workflow": prepares.then_some("prepare"), "allow_unerased_disks": hands_on}),
     );
     world.put("rule", json!({"name": "all", "pool": "lab"}));
     world.put(
@@ -100,13 +116,15 @@ fn site_of(seed: u64, schema: u16) -> World {
 
 impl History {
     fn new(seed: u64, mutant: Option<Mutant>) -> Self {
-        let schema = if mutant == Some(Mutant::Schema7) {
-            7
-        } else {
-            schema::CURRENT
+        let schema = match mutant {
+            Some(Mutant::Schema7) => 7,
+            Some(Mutant::Schema8) => 8,
+            _ => schema::CURRENT,
         };
+        let hands_on = seed % 7 == 6 && Feature::DiskStates.is_in(schema);
         let mut history = Self {
-            world: site_of(seed, schema),
+            world: site_of(seed, schema, hands_on),
+            hands_on,
             chance: Chance(seed),
             mutant,
             servers: vec![Server::default(); MACHINES],
@@ -155,7 +173,7 @@ impl History {
         self.give_agent(machine);
         let tenant = self.some_tenant(machine);
         let anybody = self.chance.of(&[tenant, OPERATOR]);
-        match self.chance.below(100) {
+        match self.chance.below(108) {
             0..9 => self.claim()?,
             9..15 => self.release(anybody, tenant, machine)?,
             15..20 => self.repeat()?,
@@ -181,9 +199,11 @@ impl History {
             90..92 => self.observe(number, machine),
             92 => self.back_up_or_restore(),
             93..95 => self.claim()?,
+            95..101 => self.choose_disks(number, machine),
+            101..103 => self.swap_macs(number, machine)?,
             _ => self.reopen(machine),
         }
-        self.check_stored_disks()
+        (0..MACHINES).try_for_each(|number| self.check_drives(number))
     }
 
     /// Ends what would otherwise keep a history from getting anywhere.
@@ -194,18 +214,6 @@ impl History {
         if self.world.state.lock(machine).is_some() {
             self.commit(Command::UnlockMachine { machine });
         }
-    }
-
-    fn check_stored_disks(&self) -> Result<(), String> {
-        let state = &self.world.state;
-        for (number, server) in self.servers.iter().enumerate() {
-            if let Some(machine) = self.object_of(number)
-                && state.supports(Feature::Lifecycle)
-            {
-                server.check_stored(state.lifecycle(machine.uuid).disk)?;
-            }
-        }
-        Ok(())
     }
 
     /// The error is the first violation.
@@ -276,6 +284,24 @@ fn the_oracle_finds_a_bulk_install_that_erases_after_a_cancelled_reinstall() {
         Mutant::BulkInstallAsksLastRequest,
         "whose last install is Some(Cancelled)",
     );
+}
+
+#[test]
+fn the_oracle_finds_a_release_that_frees_a_machine_with_the_os_of_its_tenant() {
+    finds(Mutant::Schema8, "is free with the data of");
+}
+
+#[test]
+fn the_oracle_finds_a_bulk_install_that_erases_after_a_stopped_installer() {
+    finds(
+        Mutant::Schema8,
+        "a bulk install erases a machine that has its OS",
+    );
+}
+
+#[test]
+fn the_oracle_finds_a_swap_of_macs_that_erases_an_installed_machine() {
+    finds(Mutant::Schema8, "a swap of MACs gives the OS");
 }
 
 #[test]

@@ -7,6 +7,7 @@ mod former_holders;
 mod handover;
 mod rebuild;
 mod service;
+mod single_disks;
 
 use muster_model::command::RebuildOrder;
 use muster_model::{Command, Machine, MachineClaim, Object, ObjectKind, SetName, Status};

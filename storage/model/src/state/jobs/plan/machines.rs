@@ -390,7 +390,7 @@ pub(in crate::state) fn serials_to_erase(
             let own = hardware
                 .into_iter()
                 .flat_map(|it| &it.disks)
-                .filter(|it| !it.removable && !it.remote);
+                .filter(|it| it.is_built_in());
             // Without one of its disks, a machine would seem erased and not be.
             let serials = own.map(|it| Some(it.serial.clone()).filter(|it| !it.is_empty()));
             serials.collect::<Option<_>>().unwrap_or_default()

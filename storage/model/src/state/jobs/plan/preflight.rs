@@ -202,8 +202,12 @@ fn of_tasks(state: &State, job: &Job, run: &Run, machine: &Machine, found: &mut 
                 format!("task `{task}` needs param `{name}`; set it, or add --param {name}=VALUE");
             found.add_to(number, why);
         }
-        if task.script.contains("job.disks") && task.destroys && run.disks.is_empty() {
+        if task.needs_disks() && run.disks.is_empty() {
             found.add_to(number, format!("the serials of its disks are not known; boot it into `discovery` once, or set param `{ERASE_DISKS}`"));
+        } else if job.erases_disks(run, number)
+            && let Some(why) = state.spared_by_job(job, run, machine)
+        {
+            found.add_to(number, why);
         }
         if task.destroys
             && let Some(why) = state.kept_beyond_job(job, machine)

@@ -3,7 +3,8 @@
 use muster_model::command::{JobCommand, Steering};
 use muster_model::state::{AgentAction, BootClient, BootTarget, MachineUse};
 use muster_model::{
-    AgentProcess, Command, DiskContents, Feature, InstallPhase, Machine, NodeId, Status, Verdict,
+    AgentProcess, CONFIRM_INSTALL, Command, InstallPhase, Machine, NodeId, Seen, Status, Step,
+    Verdict,
 };
 use serde_json::json;
 use uuid::Uuid;
@@ -58,8 +59,8 @@ impl History {
                 .map(|install| install.phase);
             let command = Command::Many(vec![install_order(machine, "deb")]);
             if self.send_install(OPERATOR, &command, &[machine])
-                && self.server(machine).has_os("deb")
-                && self.world.state.supports(Feature::Lifecycle)
+                && self.has_os(self.number_of(machine).unwrap(), "deb")
+                && self.knows_disks()
             {
                 return Err(format!(
                     "a bulk install erases a machine that has its OS, and whose last install is {last:?}"
@@ -119,9 +120,14 @@ impl History {
             return Ok(());
         };
         self.commit(self.world.kernel_sent(machine));
+        if self.one_in(4) {
+            self.cancel_install(OPERATOR, machine);
+        }
+        if !self.confirm_install(machine) {
+            return Ok(());
+        }
         self.erase(machine, "an installer")?;
-        self.server(machine).written =
-            Some((DiskContents::PartlyWritten, Some(install.bootenv.clone())));
+        self.write_drives(machine, None);
         let status = match self.chance.below(8) {
             0 => return Ok(()),
             1 => Status::Failed,
@@ -142,9 +148,24 @@ impl History {
             let (version, server) = (self.world.index, self.server(machine));
             server.disk = std::mem::take(&mut server.coming);
             server.disk.version = version;
-            server.written = Some((DiskContents::Os, Some(install.bootenv)));
+            self.write_drives(machine, Some(&install.bootenv));
         }
         Ok(())
+    }
+
+    /// An installer asks whether it may write.
+    fn confirm_install(&mut self, machine: Uuid) -> bool {
+        let (at, path) = (self.world.now, CONFIRM_INSTALL.to_owned());
+        let seen = vec![Seen {
+            machine,
+            at,
+            step: Step::File { path },
+        }];
+        self.world.state.active_install(machine).is_some()
+            && self.commit(Command::Saw {
+                node: NodeId(1),
+                seen,
+            })
     }
 
     fn erase(&mut self, machine: Uuid, by: &str) -> Result<(), String> {
@@ -211,16 +232,13 @@ impl History {
         }
     }
 
-    /// The agent runs the script that it gets. Some fail or are cut off. Only a release erases the OS disk too.
+    /// The agent runs the script that it gets. Some fail or are cut off. Only a release erases whole disks.
     pub fn run_script(&mut self, machine: Uuid) -> Result<(), String> {
         if !self.call(machine, FIRST) {
             return Ok(());
         }
         let mut report = self.world.script(&self.object(machine).name, FIRST);
         let job = self.world.state.job(report.job).unwrap().0.name.clone();
-        if job == "release" {
-            self.server(machine).written = Some((DiskContents::PartlyWritten, None));
-        }
         match job.as_str() {
             _ if self.one_in(16) => {
                 self.call(machine, REBOOTED);
@@ -232,7 +250,10 @@ impl History {
             "wipe" => self.erase(machine, "a job")?,
             "release" => {
                 self.erase(machine, "a job")?;
-                self.server(machine).written = Some((DiskContents::Erased, None));
+                let erased = self.world.state.open_run(machine).unwrap().disks.clone();
+                self.server(machine)
+                    .drives
+                    .retain(|serial, _| !erased.contains(serial));
             }
             _ => {}
         }

@@ -8,9 +8,10 @@ use muster_model::{
 use uuid::Uuid;
 
 use super::History;
+use super::drives::report_of;
 use crate::machines::bmc_changes::{flash_ended, update};
 use crate::machines::jobs::enroll;
-use crate::machines::{health, power, server, server_with};
+use crate::machines::{health, power};
 
 const SECRET: Sha256 = Sha256([1; 32]);
 
@@ -133,7 +134,7 @@ impl History {
             },
             DiscoveryCommand::Inventory {
                 machine,
-                sighting: server(number as u16 + 1),
+                sighting: report_of(number, false),
             }
             .into(),
             DiscoveryCommand::Expire.into(),
@@ -153,9 +154,7 @@ impl History {
     /// A deleted machine boots into discovery, where a rule offers new machines to the pool.
     pub fn discover(&mut self, number: usize) {
         let is_blank = self.servers[number].disk.users.is_empty();
-        let sighting = server_with(number as u16 + 1, |hardware| {
-            hardware.disks[0].blank = is_blank
-        });
+        let sighting = report_of(number, is_blank);
         let (mac, agent) = (sighting.mac, sighting.agent);
         self.commit(DiscoveryCommand::Found(sighting));
         let selection = MarkSelection {

@@ -1,11 +1,12 @@
 //! The steps by which an operator changes what the cluster has stored: edits, site files, deletions and restores.
 
-use muster_model::command::{LifecycleCommand, MachineRename, PutMode};
+use muster_model::command::{DiscoveryCommand, LifecycleCommand, MachineRename, PutMode};
 use muster_model::state::Row;
 use muster_model::{Command, Install, Object, ObjectKind, SetName, State};
 use serde_json::json;
 use uuid::Uuid;
 
+use super::drives::{report_of, serial};
 use super::oracle::{Bar, Intent};
 use super::{History, Mutant, OPERATOR};
 use crate::machines::jobs::claims::delete;
@@ -17,9 +18,17 @@ impl History {
     /// Creates a machine by an apply, so that a prune can delete it.
     pub fn create(&mut self, number: usize) {
         self.servers[number].forget();
+        let (sighting, params) = (
+            report_of(number, false),
+            json!({"install-disk": {"serial": serial("DISK", number)}}),
+        );
         let number = number as u16 + 1;
-        let fields = json!({"name": format!("m{number}"), "macs": [mac(number)], "bmc": bmc(&format!("10.0.1.{number}"))});
+        let fields = json!({"name": format!("m{number}"), "macs": [mac(number)], "params": params, "bmc": bmc(&format!("10.0.1.{number}"))});
         assert!(self.commit(self.world.applying(serde_json::from_value(fields).unwrap())));
+        if !self.one_in(8) {
+            let machine = self.world.uuid(&format!("m{number}"));
+            self.commit(DiscoveryCommand::Inventory { machine, sighting });
+        }
     }
 
     pub fn is_marked(&self, machine: Uuid) -> bool {

@@ -2,8 +2,10 @@
 
 use std::collections::BTreeSet;
 
+use muster_model::Machine;
 use muster_model::state::MachineUse;
-use muster_model::{DiskContents, DiskState, Machine};
+
+use super::drives::Drives;
 
 /// The user of the data of a machine that has joined a cluster.
 pub const CLUSTER: &str = "cluster";
@@ -39,8 +41,9 @@ pub struct Server {
     pub disk: Data,
     /// What the install that was ordered last will write.
     pub coming: Data,
-    /// What was last written to its OS disk, and by which bootenv. None if the cluster cannot know that.
-    pub written: Option<(DiskContents, Option<String>)>,
+    pub drives: Drives,
+    /// Whether the cluster had it in a release after the last step.
+    pub is_releasing: bool,
     pub tenancy: Option<Tenancy>,
     /// Why no claim may get it.
     pub bars: BTreeSet<Bar>,
@@ -67,31 +70,18 @@ pub enum Bar {
 }
 
 impl Server {
-    pub fn has_os(&self, bootenv: &str) -> bool {
-        self.written == Some((DiskContents::Os, Some(bootenv.to_owned())))
-    }
-
-    pub fn check_stored(&self, stored: DiskState) -> Result<(), String> {
-        let stored = (stored.contents, stored.bootenv);
-        match &self.written {
-            Some(real) if *real != stored => {
-                Err(format!("the disk has {real:?}, but {stored:?} is stored"))
-            }
-            _ => Ok(()),
-        }
-    }
-
     /// The cluster no longer knows what it has stored about the machine.
     pub fn forget(&mut self) {
-        self.written = None;
+        self.drives.clear();
         self.bars.clear();
     }
 
     /// The cluster goes back to the time at which the machine was like this.
     pub fn restore(&mut self, then: Self) {
         self.disk.is_forgotten |= self.disk.version != then.disk.version;
-        self.written
-            .take_if(|written| Some(&*written) != then.written.as_ref());
+        self.drives
+            .retain(|serial, drive| then.drives.get(serial) == Some(drive));
+        self.is_releasing = then.is_releasing;
         self.bars = then.bars;
         self.deleted = then.deleted;
     }

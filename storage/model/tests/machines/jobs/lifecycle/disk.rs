@@ -1,7 +1,10 @@
 //! Only an installer or an erase changes what is stored about a disk, and the status follows from that.
 
 use muster_model::command::{Admission, DiscoveryCommand, Steering, StepReport};
-use muster_model::{AgentProcess, Command, DiskContents, Environment, Status, Verdict};
+use muster_model::{
+    AgentProcess, CONFIRM_INSTALL, Command, DiskContents, Environment, NodeId, Seen, Status, Step,
+    Verdict,
+};
 use serde_json::{Value, json};
 
 use crate::machines::jobs::claims::{claim, offer, release};
@@ -11,13 +14,34 @@ use crate::site::member;
 
 impl World {
     fn contents(&self, name: &str) -> DiskContents {
-        self.state.lifecycle(self.uuid(name)).disk.contents
+        self.state.disk_summary(self.uuid(name)).contents
     }
 
     fn bulk_skips(&self, name: &str, bootenv: &str, reinstall: bool) -> bool {
         self.state
             .why_install_skips(self.uuid(name), bootenv, reinstall)
             .is_some()
+    }
+
+    /// Boots the installer of `m1`, which may fetch a file.
+    fn reinstall_until(&mut self, fetched: Option<&str>) -> muster_model::Attempt {
+        let machine = self.uuid("m1");
+        self.run(self.install_order("m1"));
+        let attempt = self.begin_install(machine);
+        self.run(self.kernel_sent(machine));
+        let steps = fetched.map(|path| Step::File {
+            path: path.to_owned(),
+        });
+        let seen = Vec::from_iter(steps.map(|step| Seen {
+            machine,
+            at: self.now,
+            step,
+        }));
+        self.run(Command::Saw {
+            node: NodeId(1),
+            seen,
+        });
+        attempt
     }
 
     /// Installs `m1`, which has two disks, and starts a script that erases these.
@@ -49,8 +73,13 @@ impl World {
         let machine = self.uuid(name);
         self.put(
             "task",
-            json!({"name": "wipe", "script": "true", "destroys": true}),
+            json!({"name": "wipe", "script": "true", "destroys": true, "erases_disks": true}),
         );
+        self.run(DiscoveryCommand::Inventory {
+            machine,
+            sighting: server_with(1, |_| {}),
+        });
+        self.run(self.changed(name, json!({"params": {"install-agent": true}})));
         self.workflow("release", json!([{"task": "wipe"}]));
         self.put("pool", json!({"name": "lab"}));
         self.run(offer(vec![machine]));
@@ -82,7 +111,7 @@ fn the_disk_and_the_status_follow_an_install() {
 }
 
 #[test]
-fn a_cancelled_reinstall_leaves_the_os_unless_its_installer_has_started() {
+fn a_cancelled_reinstall_leaves_the_os_unless_its_installer_may_have_written() {
     let mut world = site(1);
     let machine = world.uuid("m1");
     world.run_installer("m1", Status::Done);
@@ -92,12 +121,52 @@ fn a_cancelled_reinstall_leaves_the_os_unless_its_installer_has_started() {
     assert!(!world.bulk_skips("m1", "deb", true));
     assert!(!world.bulk_skips("m1", "other", false));
 
-    world.run(world.install_order("m1"));
-    world.begin_install(machine);
-    world.run(world.kernel_sent(machine));
+    world.reinstall_until(None);
+    world.run(Command::CancelInstall { machine });
+    has(
+        world.status("m1"),
+        "failed: deb was stopped, and is not known to have written",
+    );
+    assert!(world.bulk_skips("m1", "deb", false));
+
+    world.reinstall_until(Some(CONFIRM_INSTALL));
     world.run(Command::CancelInstall { machine });
     has(world.status("m1"), "failed: deb has started on its disk");
     assert!(!world.bulk_skips("m1", "deb", false));
+
+    // Stopping a later installer does not bring the OS back.
+    world.reinstall_until(None);
+    world.run(Command::CancelInstall { machine });
+    assert!(!world.bulk_skips("m1", "deb", false));
+}
+
+#[test]
+fn what_a_selector_retries_depends_on_whether_the_installer_confirms() {
+    for (confirms, fetched, fails, is_skipped) in [
+        (true, Some("answers"), false, true),
+        (true, Some("answers"), true, true),
+        (true, Some(CONFIRM_INSTALL), true, false),
+        (false, Some("answers"), false, false),
+        (false, None, true, false),
+    ] {
+        let mut world = site(1);
+        let machine = world.uuid("m1");
+        world.put("template", json!({"name": "answers", "contents": "yes"}));
+        let files = json!([{"path": "answers", "template": "answers"}]);
+        world.put("bootenv", json!({"name": "deb", "kernel": "k", "installs": true, "files": files, "confirms_install": confirms}));
+        world.run_installer("m1", Status::Done);
+        let attempt = world.reinstall_until(fetched);
+        if fails {
+            world.end_install(machine, attempt, Status::Failed);
+        } else {
+            world.run(Command::CancelInstall { machine });
+        }
+        assert_eq!(
+            world.bulk_skips("m1", "deb", false),
+            is_skipped,
+            "{confirms} {fetched:?} {fails}"
+        );
+    }
 }
 
 #[test]

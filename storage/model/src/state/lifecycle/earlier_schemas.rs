@@ -1,68 +1,87 @@
-//! What is on the OS disk of a machine. In doubt an OS counts as still there, because a bulk install skips it then.
+//! The disks of machines before schema 9. Schema 8 has one state for all disks of a machine, and earlier ones have none.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use uuid::Uuid;
 
+use crate::state::row::{Row, RowKey};
 use crate::state::table::State;
 use crate::{
     DiskContents, DiskState, Environment, Feature, Install, InstallPhase, Job, Lifecycle, Pooled,
-    Run, Step, StepOutcome, Timestamp,
+    Run, Step, StepOutcome,
 };
 
 impl State {
-    /// Why a bulk install with this bootenv skips a machine. A repeated request must not erase what it has installed.
-    pub fn why_install_skips(
-        &self,
-        machine: Uuid,
-        bootenv: &str,
-        reinstall: bool,
-    ) -> Option<&'static str> {
-        // A new install takes the place of a suspended one, and is refused for any other.
-        let install = self
-            .active_install(machine)
-            .filter(|install| install.bootenv == bootenv || !install.is_suspended());
-        match install {
-            Some(install) if install.bootenv != bootenv => None,
-            // The old cluster may have finished it.
-            Some(install) if install.is_suspended() => {
-                (!reinstall).then_some("its install is from before a restore")
+    /// Moves each OS to the disks that the params and the inventory give, and tells the open jobs which of their tasks erase.
+    pub(in crate::state) fn name_disks(&mut self) {
+        for machine in Vec::from_iter(self.lifecycles.present.keys().copied()) {
+            let mut lifecycle = self.lifecycle(machine).into_owned();
+            self.name_os_disks(&mut lifecycle);
+            if self
+                .install(machine)
+                .is_none_or(|install| install.phase != InstallPhase::Cancelled)
+            {
+                lifecycle.allow_writes();
             }
-            Some(_) => Some("this install is already requested"),
-            None if reinstall => None,
-            None => match self.lifecycle(machine).disk {
-                disk if disk.os() == Some(bootenv) => Some("it already has this OS"),
-                DiskState {
-                    bootenv: None,
-                    former_os: Some(os),
-                    ..
-                } if os == bootenv => {
-                    Some("it may still have this OS, because its erase has not succeeded")
-                }
-                _ => None,
-            },
+            self.change_disks(machine, |stored, _| *stored = lifecycle);
+        }
+        let open = self
+            .all_jobs()
+            .filter(|(job, _)| self.runs(job.id).any(|run| run.phase.is_open()));
+        for mut job in Vec::from_iter(open.map(|(job, _)| Job::clone(job))) {
+            self.settle_erasing_tasks(&mut job);
+            self.put(RowKey::Job(job.id), Some(Row::Job(Arc::new(job))));
         }
     }
 
+    fn name_os_disks(&self, lifecycle: &mut Lifecycle) {
+        let uuid = lifecycle.machine;
+        // A release has deleted the install, and the params of the claim that chose its disks.
+        let is_released = self.pooled(uuid).is_some() && self.install(uuid).is_none();
+        let is_installing = self
+            .active_install(uuid)
+            .is_some_and(|install| install.started);
+        let bootenv = lifecycle
+            .disk
+            .bootenv
+            .as_ref()
+            .filter(|_| is_installing || !is_released && lifecycle.disk.os().is_some());
+        let machine = self.machine_with_uuid(uuid);
+        let Some(mut targets) = machine
+            .zip(bootenv)
+            .and_then(|(machine, bootenv)| self.present_install_disks(machine, bootenv))
+        else {
+            return;
+        };
+        // Only the end of a running install marks the kept disks.
+        if is_installing {
+            targets.kept.clear();
+        }
+        let os = std::mem::take(&mut lifecycle.disk);
+        lifecycle.finish_install(Some(&targets), None, &os);
+    }
+
     /// An installer has started, or has reported.
-    pub(in crate::state) fn note_install(&mut self, install: &Install, contents: DiskContents) {
+    pub(super) fn note_install_by_schema_8(&mut self, install: &Install, contents: DiskContents) {
         self.set_disk(
             install.machine,
-            written(contents, Some(&install.bootenv), self.time()),
+            DiskState::new(contents, Some(&install.bootenv), self.time()),
         );
     }
 
     /// The script of a step has started, or has succeeded.
-    pub(in crate::state) fn note_script(&mut self, job: &Job, run: &Run, contents: DiskContents) {
-        if self.erases_os(job, run, run.step) {
-            self.set_disk(run.machine, written(contents, None, self.time()));
+    pub(super) fn note_script_by_schema_8(&mut self, job: &Job, run: &Run, contents: DiskContents) {
+        if !self.supports(Feature::DiskStates) && self.erases_os_by_schema_8(job, run, run.step) {
+            self.set_disk(run.machine, DiskState::new(contents, None, self.time()));
         }
     }
 
     /// A release has succeeded. Its workflow may have erased the disk by a task that does not say so.
-    pub(in crate::state) fn note_release(&mut self, pooled: &Pooled) {
+    pub(in crate::state) fn note_release_by_schema_8(&mut self, pooled: &Pooled) {
         // The start of the release has deleted the holder's install.
-        if self.install(pooled.machine).is_none()
+        if !self.supports(Feature::DiskStates)
+            && self.install(pooled.machine).is_none()
             && self.lifecycle(pooled.machine).disk.bootenv.is_some()
         {
             self.set_disk(pooled.machine, DiskState::default());
@@ -70,7 +89,7 @@ impl State {
     }
 
     /// Whether a step is known to erase the OS disk. A task that `destroys` may also format only a data disk.
-    pub fn erases_os(&self, job: &Job, run: &Run, step: usize) -> bool {
+    pub(super) fn erases_os_by_schema_8(&self, job: &Job, run: &Run, step: usize) -> bool {
         let Some(task) = job
             .task(step)
             .filter(|task| task.destroys && !run.delegates.contains_key(&step))
@@ -82,7 +101,7 @@ impl State {
             .is_some_and(|pooled| pooled.job == Some(job.id) && !pooled.is_held());
         let has_all_disks = self.inventory(run.machine).is_some_and(|inventory| {
             let mut disks = inventory.sighting.hardware.disks.iter();
-            disks.all(|disk| disk.removable || disk.remote || run.disks.contains(&disk.serial))
+            disks.all(|disk| !disk.is_built_in() || run.disks.contains(&disk.serial))
         });
         // A release that has installed an OS does not erase that again.
         is_release && self.install(run.machine).is_none()
@@ -95,9 +114,9 @@ impl State {
         if !self.supports(Feature::Lifecycle) {
             return;
         }
-        let known = self.lifecycle(machine);
+        let known = self.lifecycle(machine).into_owned();
         if disk.contents == DiskContents::PartlyWritten {
-            disk.former_os = known.disk.os().map(str::to_owned).or(known.disk.former_os);
+            disk.former_os = known.disk.last_os().map(str::to_owned);
         }
         // For an install from before schema 8, the param as it is now is the best guess.
         disk.has_static_addresses = disk.contents == DiskContents::Os
@@ -128,11 +147,11 @@ impl State {
     fn disk_from_run(&self, job: &Job, run: &Run) -> Option<DiskState> {
         let mut results = run.results.iter().rev();
         let erase = results.find(|result| {
-            result.outcome == StepOutcome::Done && self.erases_os(job, run, result.step)
+            result.outcome == StepOutcome::Done && self.erases_os_by_schema_8(job, run, result.step)
         })?;
         // A later claim may have had an install, which its release has deleted.
         let is_last = self.tenancy(run.machine) < erase.start;
-        is_last.then(|| written(DiskContents::Erased, None, erase.ended_at))
+        is_last.then(|| DiskState::new(DiskContents::Erased, None, erase.ended_at))
     }
 
     /// What the last install has left. If that has not started, the timeline may still have the one before.
@@ -148,7 +167,7 @@ impl State {
             .ended
             .as_ref()
             .map_or(install.ordered_at, |ended| ended.at);
-        Some(written(contents, Some(&install.bootenv), at))
+        Some(DiskState::new(contents, Some(&install.bootenv), at))
     }
 
     fn disk_from_timeline(&self, machine: Uuid) -> Option<DiskState> {
@@ -171,19 +190,9 @@ impl State {
                 _ => continue,
             };
             if installer.is_some() {
-                disk = Some(written(contents, installer, fact.at));
+                disk = Some(DiskState::new(contents, installer, fact.at));
             }
         }
         disk
-    }
-}
-
-fn written(contents: DiskContents, bootenv: Option<&str>, at: Timestamp) -> DiskState {
-    DiskState {
-        contents,
-        bootenv: bootenv.map(str::to_owned),
-        since: Some(at),
-        former_os: None,
-        has_static_addresses: false,
     }
 }

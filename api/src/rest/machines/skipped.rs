@@ -1,0 +1,57 @@
+//! Tells a client that acts on machines one by one which of them its selector must skip.
+
+use axum::Json;
+use axum::extract::State;
+use muster_site::query::Selection;
+use muster_site::{view, visible};
+use muster_storage::access::{Rights, Target, Verb};
+use muster_storage::model::{Machine, ObjectKind};
+use muster_types::Problem;
+use muster_types::fields::{MAINTENANCE, STATUS};
+use muster_types::lifecycle::{self as api, IN_MAINTENANCE, PlannedMachine, SkippedQuery};
+use muster_types::resource::Resource;
+use muster_types::values::Page;
+
+use crate::Shared;
+use crate::access::Access;
+use crate::rest::handlers::Handlers;
+use crate::rest::request::extract::Params;
+
+pub fn bind(handlers: &mut Handlers) {
+    handlers.on(&api::LIST_SKIPPED_MACHINES, skipped);
+}
+
+async fn skipped(
+    State(app): State<Shared>,
+    access: Access,
+    Params(asked): Params<SkippedQuery>,
+) -> Result<Json<Page<PlannedMachine>>, Problem> {
+    let selection = Selection {
+        rights: &access.rights,
+        cluster: &app.cluster,
+        resource: Resource::Objects(ObjectKind::Machine),
+        text: asked.r#where.as_deref(),
+        label: None,
+    };
+    let (condition, _) = selection.resolve().await?;
+    let skips = condition.skips(MAINTENANCE);
+    Ok(Json(app.cluster.read(|state| {
+        let in_maintenance = state
+            .all::<Machine>()
+            .filter(|machine| skips && state.maintenance(machine.uuid).is_some());
+        let told = in_maintenance.filter(|machine| may_know(&access.rights, machine));
+        Page::whole(
+            told.map(|machine| view::spared(state, machine.uuid, IN_MAINTENANCE))
+                .collect(),
+            state.revision(),
+        )
+    })))
+}
+
+/// Whoever may boot a machine or run jobs on it must skip it, even without the permission to read its status.
+fn may_know(rights: &Rights, machine: &Machine) -> bool {
+    let target = Target::machine(machine);
+    let may_act =
+        rights.may(Verb::Write, &target.field("bootenv")) || rights.may(Verb::Run, &target);
+    rights.sees(&target) && (may_act || visible::field(rights, &target, STATUS))
+}

@@ -1,0 +1,417 @@
+//! What is on each disk of a machine, and how installs and erases change that. In doubt, data counts as still there.
+//!
+//! Disks are known by their serials. The **unnamed disk** stands for those of an install that Muster cannot tell. Before
+//! schema 9 it was the only one.
+
+use std::collections::BTreeSet;
+
+use serde::{Deserialize, Serialize};
+
+use crate::{Disk, Hardware, Lifecycle, Timestamp};
+
+/// The most entries of a machine: twice the disks of an inventory.
+const ENTRIES_MAX: usize = 256;
+
+/// A param can have a longer serial than an inventory.
+const SERIAL_MAX: usize = 128;
+
+/// What is on a disk. No request changes it, only the start or the report of an installer or an erase.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct DiskState {
+    /// What it has.
+    pub contents: DiskContents,
+    /// The bootenv whose installer has written it.
+    pub bootenv: Option<String>,
+    /// Since when.
+    pub since: Option<Timestamp>,
+    /// While it is partly written: the OS that it had. An installer or an erase may stop before it writes anything.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub former_os: Option<String>,
+    /// Whether its OS, or its former one, was installed with static addresses from the param `network`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_static_addresses: bool,
+    /// While it is partly written: whether an installer has come far enough to write.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub may_be_written: bool,
+    /// Whether the last install has chosen it for the OS.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_system: bool,
+    /// Whether a storage layout keeps its data.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_kept: bool,
+    /// Whether it is a SAN or USB disk. Such a disk may be missing from one inventory, and be back in the next.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_external: bool,
+}
+
+/// What a disk has.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum DiskContents {
+    /// Anything, also an OS that Muster has not installed.
+    #[default]
+    Unknown,
+    /// Nothing.
+    Erased,
+    /// An installer or an erase has started, and has not succeeded.
+    PartlyWritten,
+    /// An OS.
+    Os,
+    /// Volumes of a storage layout, but not the OS.
+    Data,
+}
+
+words!(DiskContents: Unknown = "unknown", Erased = "erased", PartlyWritten = "partly_written", Os = "os", Data = "data");
+
+/// The disks of an install. Each has a serial that no other disk of its machine has.
+#[derive(Clone, Debug, Default)]
+pub struct InstallDisks<'a> {
+    /// Those of the OS.
+    pub system: Vec<&'a Disk>,
+    /// The others that it erases.
+    pub data: Vec<&'a Disk>,
+    /// Those whose data it keeps.
+    pub kept: Vec<&'a Disk>,
+}
+
+impl<'a> InstallDisks<'a> {
+    /// Those that it erases.
+    pub fn erased(&self) -> impl Iterator<Item = &'a Disk> {
+        self.system.iter().chain(&self.data).copied()
+    }
+}
+
+impl DiskState {
+    /// A disk that has just got these contents.
+    pub fn new(contents: DiskContents, bootenv: Option<&str>, at: Timestamp) -> Self {
+        Self {
+            contents,
+            bootenv: bootenv.map(str::to_owned),
+            since: Some(at),
+            ..Self::default()
+        }
+    }
+
+    /// The bootenv that has installed its OS, if it has one.
+    pub fn os(&self) -> Option<&str> {
+        self.bootenv
+            .as_deref()
+            .filter(|_| self.contents == DiskContents::Os)
+    }
+
+    /// Its OS, or the one that it had before an install or an erase that has not succeeded.
+    pub fn last_os(&self) -> Option<&str> {
+        self.os().or(self.former_os.as_deref())
+    }
+
+    /// The same disk once an installer, or else an erase, has started on it.
+    fn started(&self, installer: Option<&str>, at: Timestamp) -> Self {
+        Self {
+            contents: DiskContents::PartlyWritten,
+            bootenv: installer.map(str::to_owned),
+            since: Some(at),
+            former_os: self.last_os().map(str::to_owned),
+            ..self.clone()
+        }
+    }
+
+    /// Gives it new contents. It stays the same disk of its machine.
+    fn replace(&mut self, new: Self) {
+        *self = Self {
+            is_system: self.is_system,
+            is_external: self.is_external,
+            ..new
+        };
+    }
+
+    fn is_in_use(&self) -> bool {
+        !matches!(self.contents, DiskContents::Unknown | DiskContents::Erased)
+    }
+}
+
+impl Lifecycle {
+    /// The unnamed disk, and then the others.
+    pub fn all_disks(&self) -> impl Iterator<Item = &DiskState> {
+        [&self.disk].into_iter().chain(self.disks.values())
+    }
+
+    /// One state for all disks of the OS. It is `erased` only if no other disk has the data of an install either.
+    pub fn disk_summary(&self, hardware: Option<&Hardware>) -> DiskState {
+        let unknown = DiskState::default();
+        let mut counted = Vec::from_iter(self.disks.values().filter(|disk| disk.is_system));
+        if counted.is_empty() && self.disk.contents != DiskContents::Unknown {
+            counted.push(&self.disk);
+        } else if counted.is_empty() {
+            counted.extend(
+                built_in(hardware).map(|disk| self.disks.get(&disk.serial).unwrap_or(&unknown)),
+            );
+        }
+        let is_erased = |disk: &DiskState| disk.contents == DiskContents::Erased;
+        let are_all_erased = counted
+            .iter()
+            .copied()
+            .chain(self.disks.values())
+            .all(is_erased);
+        let found = latest(counted.iter().copied(), DiskContents::PartlyWritten)
+            .or_else(|| latest(counted.iter().copied(), DiskContents::Os))
+            .or_else(|| latest(self.disks.values(), DiskContents::Os))
+            .or_else(|| latest(counted, DiskContents::Erased).filter(|_| are_all_erased));
+        found.cloned().unwrap_or_default()
+    }
+
+    /// The disks that may have the OS: those of the last install, or else all that it can have taken.
+    pub fn system_disks<'a>(&'a self, hardware: Option<&'a Hardware>) -> BTreeSet<&'a str> {
+        let flagged = self.disks.iter().filter(|(_, disk)| disk.is_system);
+        let flagged = BTreeSet::from_iter(flagged.map(|(serial, _)| serial.as_str()));
+        if flagged.is_empty() {
+            self.unnamed_candidates(hardware).map(Disk::key).collect()
+        } else {
+            flagged
+        }
+    }
+
+    /// The disks that may have the data of the machine's last user. A user has its system disks even without an install.
+    /// `planned` are those that the params name, which count until an install is on record.
+    pub fn used_disks<'a>(
+        &'a self,
+        hardware: Option<&'a Hardware>,
+        planned: &[&'a Disk],
+    ) -> BTreeSet<&'a str> {
+        let written = self
+            .disks
+            .iter()
+            .filter(|(_, disk)| disk.contents != DiskContents::Erased);
+        let has_install = self.disk.is_in_use() || self.disks.values().any(|disk| disk.is_system);
+        let mut used = if has_install || planned.is_empty() {
+            self.system_disks(hardware)
+        } else {
+            planned.iter().map(|disk| disk.key()).collect()
+        };
+        used.extend(written.map(|(serial, _)| serial.as_str()));
+        used
+    }
+
+    /// An installer takes a SAN disk like any other, but a USB disk only by its serial or WWN.
+    fn unnamed_candidates<'a>(
+        &self,
+        hardware: Option<&'a Hardware>,
+    ) -> impl Iterator<Item = &'a Disk> + use<'a> {
+        let is_installed = self.disk.is_in_use();
+        let disks = hardware.into_iter().flat_map(|hardware| &hardware.disks);
+        disks.filter(move |disk| !disk.removable && (is_installed || !disk.remote))
+    }
+
+    /// An installer has got its kernel. `targets` is None if Muster cannot tell its disks.
+    pub fn start_install(
+        &mut self,
+        targets: Option<&InstallDisks<'_>>,
+        hardware: Option<&Hardware>,
+        bootenv: &str,
+        at: Timestamp,
+    ) {
+        let Some(targets) = targets else {
+            let system = self.disk_summary(hardware);
+            self.disk = DiskState {
+                is_system: false,
+                is_external: false,
+                ..system.started(Some(bootenv), at)
+            };
+            for disk in self.disks.values_mut().filter(|disk| disk.is_system) {
+                *disk = disk.started(Some(bootenv), at);
+            }
+            return self.forget_system_disks();
+        };
+        self.disks
+            .values_mut()
+            .for_each(|disk| disk.is_system = false);
+        for disk in targets.erased() {
+            if let Some(entry) = self.entry_of(disk) {
+                *entry = entry.started(Some(bootenv), at);
+                entry.is_system = targets.system.contains(&disk);
+            }
+        }
+        // Until this install succeeds, the unnamed disk stays, and may be any of the others.
+        if self.disk.is_in_use() {
+            self.doubt_disks(hardware);
+            self.disk = self.disk.started(Some(bootenv), at);
+        }
+    }
+
+    /// Counts the disks with these serials as used, because an install whose disks Muster cannot tell names them.
+    pub fn doubt_serials(&mut self, serials: &[String], hardware: Option<&Hardware>) {
+        for serial in serials {
+            self.entry(serial, hardware);
+        }
+    }
+
+    /// An installer has come far enough to write to the disks on which it has started.
+    pub fn allow_writes(&mut self) {
+        let disks = self.disks.values_mut().chain([&mut self.disk]);
+        for disk in disks
+            .filter(|disk| disk.contents == DiskContents::PartlyWritten && disk.bootenv.is_some())
+        {
+            disk.may_be_written = true;
+        }
+    }
+
+    /// Whether the last installer has started on just these system disks.
+    pub fn has_started_on(&self, targets: &InstallDisks<'_>) -> bool {
+        let flagged = self.disks.iter().filter(|(_, disk)| disk.is_system);
+        let planned = BTreeSet::from_iter(targets.system.iter().map(|disk| &disk.serial));
+        flagged.map(|(serial, _)| serial).eq(planned)
+    }
+
+    /// An installer has succeeded. `os` is the state of its system disks.
+    pub fn finish_install(
+        &mut self,
+        targets: Option<&InstallDisks<'_>>,
+        hardware: Option<&Hardware>,
+        os: &DiskState,
+    ) {
+        let Some(targets) = targets else {
+            self.forget_system_disks();
+            for disk in self.disks.values_mut() {
+                disk.replace(DiskState {
+                    is_kept: disk.is_kept,
+                    ..DiskState::default()
+                });
+            }
+            self.disk = os.clone();
+            // A later inventory may lack them.
+            for disk in self.unnamed_candidates(hardware).filter(|disk| disk.remote) {
+                self.entry_of(disk);
+            }
+            return;
+        };
+        if self.disk.is_in_use() {
+            self.doubt_disks(hardware);
+        }
+        self.disk = DiskState::default();
+        for disk in self.disks.values_mut() {
+            (disk.is_system, disk.has_static_addresses) = (false, false);
+        }
+        let data = DiskState {
+            contents: DiskContents::Data,
+            has_static_addresses: false,
+            ..os.clone()
+        };
+        for disk in targets.erased().chain(targets.kept.iter().copied()) {
+            let (is_system, is_kept) =
+                (targets.system.contains(&disk), targets.kept.contains(&disk));
+            if let Some(entry) = self
+                .entry_of(disk)
+                .filter(|entry| !(is_kept && entry.is_kept && entry.contents == DiskContents::Data))
+            {
+                entry.replace(if is_system { os.clone() } else { data.clone() });
+                (entry.is_system, entry.is_kept) = (is_system, is_kept);
+            }
+        }
+    }
+
+    /// The unnamed disk may be any disk, so none is known to be erased any more.
+    fn forget_system_disks(&mut self) {
+        self.disks
+            .retain(|_, disk| disk.contents != DiskContents::Erased);
+        self.disks
+            .values_mut()
+            .for_each(|disk| disk.is_system = false);
+    }
+
+    /// Gives each disk that may be the unnamed one an entry, so that it counts as used until it is erased.
+    fn doubt_disks(&mut self, hardware: Option<&Hardware>) {
+        for disk in self.unnamed_candidates(hardware) {
+            self.entry_of(disk);
+        }
+    }
+
+    /// An erase of the disks with these serials has started.
+    pub fn start_erase(&mut self, serials: &[String], hardware: Option<&Hardware>, at: Timestamp) {
+        if self.disk.is_in_use()
+            && self.covers_unnamed(hardware, |serial| {
+                serials.iter().any(|listed| listed == serial)
+            })
+        {
+            self.disk = self.disk.started(None, at);
+        }
+        for serial in serials {
+            if let Some(entry) = self.entry(serial, hardware) {
+                *entry = entry.started(None, at);
+            }
+        }
+    }
+
+    /// An erase of the disks with these serials has succeeded.
+    pub fn finish_erase(&mut self, serials: &[String], hardware: Option<&Hardware>, at: Timestamp) {
+        let erased = DiskState::new(DiskContents::Erased, None, at);
+        for serial in serials {
+            if let Some(entry) = self.entry(serial, hardware) {
+                entry.replace(erased.clone());
+            }
+        }
+        if self.covers_unnamed(hardware, |serial| self.is_erased(serial)) {
+            self.disk = erased;
+        }
+    }
+
+    /// Whether the disk with this serial is known to be erased.
+    fn is_erased(&self, serial: &str) -> bool {
+        self.disks
+            .get(serial)
+            .is_some_and(|disk| disk.contents == DiskContents::Erased)
+    }
+
+    fn covers_unnamed(
+        &self,
+        hardware: Option<&Hardware>,
+        is_covered: impl Fn(&str) -> bool,
+    ) -> bool {
+        let mut candidates = self.unnamed_candidates(hardware).peekable();
+        candidates.peek().is_some() && candidates.all(|disk| is_covered(&disk.serial))
+    }
+
+    /// Drops the entries of disks that are gone. An external disk with data may come back, and a storage controller without
+    /// a driver hides its disks.
+    pub fn follow_inventory(&mut self, hardware: &Hardware, are_gone_for_good: bool) {
+        self.disks.retain(|serial, disk| {
+            let may_come_back =
+                !are_gone_for_good && (disk.is_external || !hardware.driverless.is_empty());
+            hardware.disk_with_serial(serial).is_some()
+                || may_come_back && disk.contents != DiskContents::Erased
+        });
+    }
+
+    fn entry_of(&mut self, disk: &Disk) -> Option<&mut DiskState> {
+        let entry = self.entry(disk.key(), None)?;
+        entry.is_external = !disk.is_built_in();
+        Some(entry)
+    }
+
+    /// None for a new entry beyond the limits.
+    fn entry(&mut self, serial: &str, hardware: Option<&Hardware>) -> Option<&mut DiskState> {
+        if serial.len() > SERIAL_MAX
+            || self.disks.len() >= ENTRIES_MAX && !self.disks.contains_key(serial)
+        {
+            return None;
+        }
+        let disk = hardware.and_then(|hardware| hardware.disk_with_serial(serial));
+        let blank = || DiskState {
+            is_external: disk.is_some_and(|disk| !disk.is_built_in()),
+            ..DiskState::default()
+        };
+        Some(self.disks.entry(serial.to_owned()).or_insert_with(blank))
+    }
+}
+
+fn built_in(hardware: Option<&Hardware>) -> impl Iterator<Item = &Disk> {
+    let disks = hardware.into_iter().flat_map(|hardware| &hardware.disks);
+    disks.filter(|disk| disk.is_built_in())
+}
+
+fn latest<'a>(
+    disks: impl IntoIterator<Item = &'a DiskState>,
+    contents: DiskContents,
+) -> Option<&'a DiskState> {
+    let found = disks.into_iter().filter(|disk| disk.contents == contents);
+    found.max_by_key(|disk| disk.since)
+}

@@ -1,0 +1,150 @@
+//! What speaks against an install, as far as the node can tell without the bootenv's templates. Each request that installs
+//! asks here, through its trial.
+
+use serde_json::Value;
+
+use crate::layout::{INSTALL_STORAGE, REMAINING_DISKS, StorageLayout};
+use crate::state::table::State;
+use crate::{Bootenv, Feature, Machine, ObjectKind, listing};
+
+/// The file of a medium that is a disk image, which brings its own partitions.
+const DISK_IMAGE: &str = "disk.img.gz";
+
+/// The most disks that a warning names.
+const NAMED_MAX: usize = 8;
+
+/// What the requester of an install is told.
+#[derive(Clone, Debug, Default)]
+pub struct InstallFindings {
+    /// Why it is refused, unless it is forced.
+    pub errors: Vec<String>,
+    /// What may be a mistake.
+    pub warnings: Vec<String>,
+}
+
+impl State {
+    /// Checks an install of a machine that has these params.
+    pub fn check_install<'a>(
+        &'a self,
+        machine: &Machine,
+        bootenv: &Bootenv,
+        param: impl Fn(&str) -> Option<&'a Value> + Copy,
+    ) -> InstallFindings {
+        let mut findings = InstallFindings::default();
+        if !bootenv.installs {
+            return findings;
+        }
+        findings.errors.extend(self.unread_layout(bootenv, param));
+        self.check_layout(machine, bootenv, param, &mut findings);
+        findings
+            .errors
+            .extend(self.spared_after_install(machine, bootenv, param));
+        findings
+            .warnings
+            .extend(self.erased_kept_disks(machine, bootenv, param));
+        findings
+    }
+
+    /// Whether a bootenv follows a storage layout on this machine. None if it does not say.
+    pub fn takes_layout(&self, machine: &Machine, bootenv: &Bootenv) -> Option<bool> {
+        let medium = self.medium_of(&bootenv.name, Some(machine));
+        let is_disk_image = medium.is_some_and(|medium| medium.files.contains_key(DISK_IMAGE));
+        bootenv.takes_layout.map(|takes| takes && !is_disk_image)
+    }
+
+    /// Whether an installer does not say if it follows a layout. The checks of packs from before schema 9 refuse one themselves.
+    pub fn may_ignore_layout(&self, bootenv: &Bootenv) -> bool {
+        let has_own_check = bootenv
+            .checks
+            .as_ref()
+            .is_some_and(|checks| self.builds_on_common(ObjectKind::Template, checks));
+        bootenv.installs && bootenv.takes_layout.is_none() && !has_own_check
+    }
+
+    /// The packs of 0.6.0 would install as if the machine had no layout.
+    fn unread_layout<'a>(
+        &self,
+        bootenv: &Bootenv,
+        param: impl Fn(&str) -> Option<&'a Value>,
+    ) -> Option<String> {
+        let is_unread = self.param(self.install_param(INSTALL_STORAGE)).is_none()
+            && self.builds_on_common(ObjectKind::Bootenv, &bootenv.name);
+        let layout =
+            StorageLayout::read(param(self.install_param(INSTALL_STORAGE)).filter(|_| is_unread)?);
+        layout.ok()?.map(|_| {
+            format!("the installed content packs are too old for param `{INSTALL_STORAGE}`, and would ignore it; run `muster content upgrade`")
+        })
+    }
+
+    fn check_layout<'a>(
+        &self,
+        machine: &Machine,
+        bootenv: &Bootenv,
+        param: impl Fn(&str) -> Option<&'a Value> + Copy,
+        findings: &mut InstallFindings,
+    ) {
+        let Some((name, plan)) = self
+            .layout_param()
+            .zip(self.storage_plan(None, param, None))
+        else {
+            return;
+        };
+        let (installer, here) = (&bootenv.name, format!("--machine {}", machine.name));
+        match self.takes_layout(machine, bootenv) {
+            Some(false) => findings.errors.push(format!(
+                "param `{name}` cannot be used: only the RHEL family, Ubuntu and root archives take a layout; run \
+                 `muster media add image --root` and install with `--bootenv image`, or run `muster params set {name} '[]' {here}`"
+            )),
+            None if self.may_ignore_layout(bootenv) => findings.warnings.push(format!(
+                "bootenv `{installer}` may ignore param `{name}`, and erase the disks that it keeps; if its templates follow \
+                 `storage_plan`, run `muster bootenvs patch {installer} -p 'takes_layout: true'`"
+            )),
+            Some(true) | None => {}
+        }
+        let Ok(plan) = plan else {
+            return;
+        };
+        let errors = plan.errors.iter();
+        findings.errors.extend(errors.map(|error| {
+            format!("param `{name}`: {error}, and run `muster params set {name} -f FILE {here}`")
+        }));
+        let mut selectors = plan.groups.iter().flat_map(|group| &group.selectors);
+        if !self.supports(Feature::RemainingDisks)
+            && selectors.any(|chosen| chosen.selector == REMAINING_DISKS)
+        {
+            findings.errors.push(format!(
+                "`disks: {REMAINING_DISKS}` in param `{name}` needs schema 9; upgrade all nodes, and run `muster cluster finalize`"
+            ));
+        }
+    }
+
+    /// An adopted disk has no mark by which an installer would know it, and Talos and hooks look for none.
+    fn erased_kept_disks<'a>(
+        &'a self,
+        machine: &Machine,
+        bootenv: &Bootenv,
+        param: impl Fn(&str) -> Option<&'a Value> + Copy,
+    ) -> Option<String> {
+        let lifecycle = self.lifecycle(machine.uuid);
+        let kept = lifecycle.disks.iter().filter(|(_, disk)| disk.is_kept);
+        let mut kept = Vec::from_iter(kept.map(|(serial, _)| serial));
+        let targets = kept
+            .first()
+            .and_then(|_| self.install_disks(machine, bootenv, param));
+        if let Some(targets) = &targets {
+            kept.retain(|serial| targets.erased().any(|disk| disk.serial == **serial));
+        }
+        let named = listing::some_of(kept.iter().map(|serial| format!("`{serial}`")), NAMED_MAX);
+        let verb = if targets.is_some() {
+            "would erase"
+        } else {
+            "may erase"
+        };
+        (!kept.is_empty()).then(|| {
+            format!(
+                "this install {verb} disk {named}, whose data a storage layout has kept; check its disks with `muster machines storage {}`",
+                machine.name
+            )
+        })
+    }
+}

@@ -1,0 +1,317 @@
+//! Follows installs and erases in the states of a machine's disks, and answers what is on them.
+
+use serde_json::Value;
+use uuid::Uuid;
+
+use crate::state::table::State;
+use crate::{
+    BmcChange, Bootenv, CONFIRM_INSTALL, Disk, DiskChoice, DiskContents, DiskState, Feature,
+    Hardware, INSTALL_DISK, Install, InstallDisks, InstallPhase, Job, Lifecycle, Machine,
+    ObjectKind, Run, Status, Timestamp,
+};
+
+impl State {
+    /// The hardware of a machine, if it is discovered.
+    pub fn hardware(&self, machine: Uuid) -> Option<&Hardware> {
+        self.inventory(machine)
+            .map(|inventory| &inventory.sighting.hardware)
+    }
+
+    /// What is on the disks of a machine's OS.
+    pub fn disk_summary(&self, machine: Uuid) -> DiskState {
+        self.lifecycle(machine).disk_summary(self.hardware(machine))
+    }
+
+    /// Why a bulk install with this bootenv skips a machine. A repeated request must not erase what it has installed.
+    pub fn why_install_skips(
+        &self,
+        machine: Uuid,
+        bootenv: &str,
+        reinstall: bool,
+    ) -> Option<&'static str> {
+        // A new install takes the place of a suspended one, and is refused for any other.
+        let install = self
+            .active_install(machine)
+            .filter(|install| install.bootenv == bootenv || !install.is_suspended());
+        match install {
+            Some(install) if install.bootenv != bootenv => None,
+            // The old cluster may have finished it.
+            Some(install) if install.is_suspended() => {
+                (!reinstall).then_some("its install is from before a restore")
+            }
+            Some(_) => Some("this install is already requested"),
+            None if reinstall => None,
+            None => self.why_os_is_there(machine, bootenv),
+        }
+    }
+
+    fn why_os_is_there(&self, machine: Uuid, bootenv: &str) -> Option<&'static str> {
+        let lifecycle = self.lifecycle(machine);
+        let knows_writes = self.supports(Feature::DiskStates);
+        let mut with_os = lifecycle
+            .all_disks()
+            .filter(|disk| disk.last_os() == Some(bootenv));
+        with_os.find_map(|disk| match disk.contents {
+            DiskContents::Os => Some("it already has this OS"),
+            _ if disk.bootenv.is_none() => Some("it may still have this OS, because its erase has not succeeded"),
+            _ if disk.may_be_written || !knows_writes => None,
+            _ => Some("it may still have this OS, because its last installer is not known to have written"),
+        })
+    }
+
+    /// The disks that an install with these params takes. None if only the installer can tell, or if it would stop.
+    pub fn install_disks<'a>(
+        &'a self,
+        machine: &Machine,
+        bootenv: &Bootenv,
+        param: impl Fn(&str) -> Option<&'a Value> + Copy,
+    ) -> Option<InstallDisks<'a>> {
+        let hardware = self
+            .hardware(machine.uuid)
+            .filter(|_| !self.is_own_param(INSTALL_DISK))?;
+        let medium = self.medium_of(&bootenv.name, Some(machine));
+        let is_of_pack = self
+            .content_with(ObjectKind::Bootenv, &bootenv.name)
+            .is_some();
+        let disks = match self.storage_plan(None, param, medium) {
+            Some(plan) if bootenv.takes_layout.unwrap_or(is_of_pack) => {
+                plan.ok()?.install_disks(hardware)?
+            }
+            Some(_) => return None,
+            None => {
+                // A hook may choose disks itself.
+                let has_hook =
+                    param(self.install_param("install-layout-hook")).is_some_and(|hook| hook != "");
+                let wanted = param(INSTALL_DISK);
+                if has_hook && wanted.is_none() {
+                    return None;
+                }
+                let DiskChoice::Erases(system) = hardware.choose_disks(wanted, self.schema())
+                else {
+                    return None;
+                };
+                InstallDisks {
+                    system,
+                    ..InstallDisks::default()
+                }
+            }
+        };
+        let is_named = |disk: &Disk| hardware.is_named_by_serial(disk);
+        (disks.erased().all(is_named) && disks.kept.iter().copied().all(is_named)).then_some(disks)
+    }
+
+    /// The serials of the disks that these params name by serial or WWN. The inventory need not have a serial.
+    pub(in crate::state) fn selected_serials<'a>(
+        &self,
+        machine: Uuid,
+        param: impl Fn(&str) -> Option<&'a Value> + Copy,
+    ) -> Vec<String> {
+        let selectors = match (self.storage_plan(None, param, None), param(INSTALL_DISK)) {
+            (Some(Ok(plan)), _) => {
+                let chosen = plan.groups.into_iter().flat_map(|group| group.selectors);
+                chosen.map(|chosen| chosen.selector).collect()
+            }
+            (_, Some(Value::Array(selectors))) => selectors.clone(),
+            (_, selector) => Vec::from_iter(selector.cloned()),
+        };
+        let serial_of = |selector: &Value| {
+            selector.get("serial").or(selector.get("wwn"))?;
+            let found = self
+                .hardware(machine)
+                .and_then(|hardware| hardware.fitting(selector)?.pop());
+            found
+                .map(Disk::key)
+                .or(selector["serial"].as_str())
+                .map(str::to_owned)
+        };
+        selectors.iter().filter_map(serial_of).collect()
+    }
+
+    /// Counts the disks as used that the params name of an install whose disks Muster cannot tell.
+    fn doubt_selected_disks(&self, lifecycle: &mut Lifecycle) {
+        let (uuid, machine) = (lifecycle.machine, self.machine_with_uuid(lifecycle.machine));
+        lifecycle.doubt_serials(
+            &self.selected_serials(uuid, |name| self.plain_param(machine, name)),
+            self.hardware(uuid),
+        );
+    }
+
+    fn disks_of_install(&self, install: &Install) -> Option<InstallDisks<'_>> {
+        self.present_install_disks(self.machine_with_uuid(install.machine)?, &install.bootenv)
+    }
+
+    /// As [`State::install_disks`], with the params that the machine has now.
+    pub(super) fn present_install_disks<'a>(
+        &'a self,
+        machine: &'a Machine,
+        bootenv: &str,
+    ) -> Option<InstallDisks<'a>> {
+        self.install_disks(machine, self.bootenv(bootenv)?, |name| {
+            self.plain_param(Some(machine), name)
+        })
+    }
+
+    /// An installer has got its kernel.
+    pub(in crate::state) fn note_install_start(&mut self, install: &Install) {
+        if !self.supports(Feature::DiskStates) {
+            return self.note_install_by_schema_8(install, DiskContents::PartlyWritten);
+        }
+        let mut lifecycle = self.lifecycle(install.machine).into_owned();
+        let (targets, hardware) = (
+            self.disks_of_install(install),
+            self.hardware(install.machine),
+        );
+        lifecycle.start_install(targets.as_ref(), hardware, &install.bootenv, self.time());
+        lifecycle.is_installed_by_virtual_media = self
+            .power_or_blank(install.machine)
+            .order
+            .as_ref()
+            .is_some_and(|order| {
+                order.change.as_deref() == Some(&BmcChange::VirtualMedia)
+                    && order.order >= install.order
+            });
+        if targets.is_none() {
+            self.doubt_selected_disks(&mut lifecycle);
+        }
+        self.put_disks(lifecycle);
+    }
+
+    /// An installer has reported its end.
+    pub(in crate::state) fn note_install_end(&mut self, install: &Install, status: Status) {
+        if !self.supports(Feature::DiskStates) {
+            let contents = if status == Status::Failed {
+                DiskContents::PartlyWritten
+            } else {
+                DiskContents::Os
+            };
+            return self.note_install_by_schema_8(install, contents);
+        }
+        // The node that has sent the kernel may have died before it could say so.
+        if !install.started {
+            self.note_install_start(install);
+        }
+        if status == Status::Failed {
+            return;
+        }
+        let mut lifecycle = self.lifecycle(install.machine).into_owned();
+        // If the params have changed meanwhile, the installer may have had the old or the new ones.
+        let targets = self
+            .disks_of_install(install)
+            .filter(|targets| lifecycle.has_started_on(targets));
+        let machine = self.machine_with_uuid(install.machine);
+        let os = DiskState {
+            has_static_addresses: machine
+                .is_some_and(|machine| self.installs_static_addresses(machine)),
+            ..DiskState::new(DiskContents::Os, Some(&install.bootenv), self.time())
+        };
+        lifecycle.finish_install(targets.as_ref(), self.hardware(install.machine), &os);
+        if targets.is_none() {
+            self.doubt_selected_disks(&mut lifecycle);
+        }
+        self.put_disks(lifecycle);
+    }
+
+    /// An install has failed. Only of an installer that confirms is it known whether it has begun to write.
+    pub(in crate::state) fn note_install_failure(&mut self, install: &Install) {
+        if !self
+            .bootenv(&install.bootenv)
+            .is_some_and(|bootenv| bootenv.confirms_install)
+        {
+            self.change_disks(install.machine, |lifecycle, _| lifecycle.allow_writes());
+        }
+    }
+
+    /// A machine has fetched one of its files. An installer writes only after it has confirmed its install, or at least
+    /// after it has got its answers.
+    pub(in crate::state) fn note_fetched_file(&mut self, machine: Uuid, path: &str, at: Timestamp) {
+        let Some(install) = self
+            .install(machine)
+            .filter(|_| self.supports(Feature::DiskStates))
+            .cloned()
+        else {
+            return;
+        };
+        // Packs had no `confirms_install` before schema 9, although their installers confirm.
+        let is_last_question = self.bootenv(&install.bootenv).is_some_and(|bootenv| {
+            !bootenv.confirms_install
+                && !self.builds_on_common(ObjectKind::Bootenv, &bootenv.name)
+                && bootenv.file(path).is_some()
+        });
+        if path == CONFIRM_INSTALL || is_last_question && install.phase == InstallPhase::Open {
+            self.start_attempt(machine, at);
+            self.change_disks(machine, |lifecycle, _| lifecycle.allow_writes());
+        }
+    }
+
+    /// The script of a step has started.
+    pub(in crate::state) fn note_script_start(&mut self, job: &Job, run: &Run) {
+        self.note_script_by_schema_8(job, run, DiskContents::PartlyWritten);
+        if job.erases_disks(run, run.step) {
+            let now = self.time();
+            self.change_disks(run.machine, |lifecycle, hardware| {
+                lifecycle.start_erase(&run.disks, hardware, now)
+            });
+        }
+    }
+
+    /// The script of a step has succeeded.
+    pub(in crate::state) fn note_script_success(&mut self, job: &Job, run: &Run) {
+        self.note_script_by_schema_8(job, run, DiskContents::Erased);
+        if job.erases_disks(run, run.step) {
+            let now = self.time();
+            self.change_disks(run.machine, |lifecycle, hardware| {
+                lifecycle.finish_erase(&run.disks, hardware, now)
+            });
+        }
+    }
+
+    /// Whether a step is known to erase the OS.
+    pub fn erases_os(&self, job: &Job, run: &Run, step: usize) -> bool {
+        if !self.supports(Feature::DiskStates) {
+            return self.erases_os_by_schema_8(job, run, step);
+        }
+        if !job.erases_disks(run, step) {
+            return false;
+        }
+        let lifecycle = self.lifecycle(run.machine);
+        let mut system = lifecycle
+            .system_disks(self.hardware(run.machine))
+            .into_iter();
+        let is_erased = |serial: &str| run.disks.iter().any(|listed| listed == serial);
+        if lifecycle.disks.values().any(|disk| disk.is_system) {
+            system.any(is_erased)
+        } else {
+            system.all(is_erased)
+        }
+    }
+
+    /// A machine has got a new inventory.
+    pub(in crate::state) fn note_inventory(&mut self, machine: Uuid) {
+        // That is how an operator says that missing disks are gone for good.
+        let is_serviced = self.maintenance(machine).is_some() && self.claim_of(machine).is_none();
+        self.change_disks(machine, |lifecycle, hardware| {
+            if let Some(hardware) = hardware {
+                lifecycle.follow_inventory(hardware, is_serviced);
+            }
+        });
+    }
+
+    /// Changes the states of a machine's disks, from schema 9 on.
+    pub(in crate::state) fn change_disks(
+        &mut self,
+        machine: Uuid,
+        change: impl FnOnce(&mut Lifecycle, Option<&Hardware>),
+    ) {
+        if self.supports(Feature::DiskStates) {
+            let mut lifecycle = self.lifecycle(machine).into_owned();
+            change(&mut lifecycle, self.hardware(machine));
+            self.put_disks(lifecycle);
+        }
+    }
+
+    fn put_disks(&mut self, lifecycle: Lifecycle) {
+        if *self.lifecycle(lifecycle.machine) != lifecycle {
+            self.put_lifecycle(lifecycle);
+        }
+    }
+}

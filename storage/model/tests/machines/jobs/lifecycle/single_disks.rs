@@ -1,0 +1,302 @@
+//! Each disk has a state of its own, and a release must erase all that may have its holder's data.
+
+use muster_model::command::{DiscoveryCommand, LifecycleCommand};
+use muster_model::{Command, Disk, Status};
+use serde_json::{Value, json};
+
+use crate::machines::jobs::claims::{claim, claim_with, offer, release, release_by_name};
+use crate::machines::jobs::{enroll, site_with_schema};
+use crate::machines::{World, disk, has, mac, server_with};
+use crate::site::member;
+
+const ALL: [&str; 4] = ["DISK1", "DATA", "LUN", "STICK"];
+
+fn layout(keep: bool) -> Value {
+    json!([
+        {"disks": {"serial": "DISK1"}, "volumes": [{"mount": "/"}]},
+        {"disks": {"serial": "DATA"}, "keep": keep, "volumes": [{"mount": "/data"}]},
+    ])
+}
+
+/// The pool `lab` with `m1`, which has two built-in disks, one on a SAN and one on USB.
+fn lab_with_schema(schema: u16, params: &Value) -> World {
+    let mut world = site_with_schema(schema, 2);
+    world.put(
+        "param",
+        json!({"name": "install-storage", "schema": {"format": "storage-layout"}}),
+    );
+    world.put("bootenv", json!({"name": "deb", "kernel": "k", "installs": true, "takes_layout": (schema > 8).then_some(true)}));
+    world.put(
+        "task",
+        json!({"name": "purge", "script": "purge {{ job.disks }}", "destroys": true}),
+    );
+    world.workflow("release", json!([{"task": "purge"}]));
+    world.put("pool", json!({"name": "lab"}));
+    world.report_disks(&ALL);
+    world.set_params(params);
+    world.run(offer(vec![world.uuid("m1")]));
+    world
+}
+
+fn lab(params: &Value) -> World {
+    lab_with_schema(9, params)
+}
+
+impl World {
+    fn report_disks(&mut self, serials: &[&str]) {
+        let sighting = server_with(1, |hardware| {
+            let disks = serials
+                .iter()
+                .zip(["sda", "sdb", "sdc", "sdd"])
+                .map(|(serial, name)| Disk {
+                    remote: *serial == "LUN",
+                    removable: *serial == "STICK",
+                    ..disk(name, 480, serial)
+                });
+            hardware.disks = disks.collect();
+        });
+        let machine = self.uuid("m1");
+        self.run(DiscoveryCommand::Inventory { machine, sighting });
+    }
+
+    fn set_params(&mut self, params: &Value) {
+        self.run(self.changed("m1", json!({"params": params})));
+    }
+
+    /// Each disk of `m1` that has an entry, with its contents.
+    fn disk_words(&self) -> String {
+        let lifecycle = self.state.lifecycle(self.uuid("m1"));
+        let words = lifecycle
+            .disks
+            .iter()
+            .map(|(serial, disk)| format!("{serial}={}", disk.contents));
+        Vec::from_iter(words).join(" ")
+    }
+
+    fn install_with_agent(&mut self) {
+        self.run_installer("m1", Status::Done);
+        let machine = self.uuid("m1");
+        let invitation = self.invite(machine, 2);
+        self.run(enroll(machine, invitation, 2));
+    }
+
+    /// The errors and then the warnings of an install of `m1` with `deb`.
+    fn install_findings(&self) -> [String; 2] {
+        let (state, machine) = (&self.state, self.state.machine("m1").unwrap());
+        let findings = state.check_install(machine, state.bootenv("deb").unwrap(), |name| {
+            state.plain_param(Some(machine), name)
+        });
+        [findings.errors.join("\n"), findings.warnings.join("\n")]
+    }
+}
+
+#[test]
+fn an_install_and_a_release_mark_each_disk() {
+    let mut world = lab(&json!({"install-storage": layout(true)}));
+    world.run(claim("a", 1));
+    world.install_with_agent();
+    assert_eq!(world.disk_words(), "DATA=data DISK1=os");
+    world.run(release("a"));
+    world.succeed("m1");
+    assert_eq!(world.disk_words(), "DATA=erased DISK1=erased");
+    has(world.status("m1"), "erased: ");
+}
+
+#[test]
+fn a_release_that_would_spare_a_written_disk_fails_before_it_erases_one() {
+    for (params, spared) in [
+        (
+            json!({"install-disk": {"serial": "DISK1"}, "erase-disks": ["DATA"]}),
+            "disk `DISK1` of",
+        ),
+        (json!({"install-disk": {"serial": "LUN"}}), "disk `LUN` of"),
+        (
+            json!({"install-disk": {"serial": "STICK"}, "install-layout-hook": "mine"}),
+            "disk `STICK` of",
+        ),
+        (
+            json!({"install-disk": {"serial": "STICK"}}),
+            "disk `STICK` of",
+        ),
+        (
+            json!({"install-disk": "/dev/disk/by-path/fc-0"}),
+            "disk `LUN` of",
+        ),
+        (
+            json!({"install-storage": layout(false), "erase-disks": ["DISK1"]}),
+            "disk `DATA` of",
+        ),
+    ] {
+        let mut world = lab(&json!({}));
+        world.run(claim("a", 1));
+        world.set_params(&params);
+        has(&world.install_findings()[0], spared);
+        world.install_with_agent();
+        world.run(release("a"));
+        has(world.status("m1"), spared);
+        has(world.status("m1"), "allow_unerased_disks");
+        assert!(world.state.open_run(world.uuid("m1")).is_none());
+
+        world.set_params(&json!({"erase-disks": ALL}));
+        world.run(release_by_name(world.uuid("m1")));
+        world.succeed("m1");
+        has(world.status("m1"), "erased: ");
+    }
+}
+
+#[test]
+fn a_claim_whose_release_would_fail_is_refused_unless_the_pool_hands_disks_on() {
+    let mut world = lab(&json!({}));
+    let on_san = claim_with("a", 1, |order| {
+        order.bootenv = Some("deb".into());
+        order
+            .params
+            .insert("install-disk".into(), json!({"serial": "LUN"}));
+    });
+    world.refuses(on_san.clone(), "would not erase disk `LUN` of machine `m1`");
+
+    world.put("pool", json!({"name": "lab", "allow_unerased_disks": true}));
+    world.run(on_san);
+    world.run(Command::CancelInstall {
+        machine: world.uuid("m1"),
+    });
+    world.install_with_agent();
+    world.run(release("a"));
+    world.succeed("m1");
+    assert_eq!(world.pool_phases(), "free -");
+    assert_eq!(world.disk_words(), "DATA=erased DISK1=erased LUN=os");
+    has(world.status("m1"), "installed: deb");
+}
+
+#[test]
+fn a_release_fails_if_the_machine_gets_a_disk_that_its_erase_does_not_have() {
+    let mut world = lab(&json!({}));
+    world.report_disks(&["DISK1"]);
+    world.run(claim("a", 1));
+    world.run(release("a"));
+    world.report_disks(&["DISK1", "DATA"]);
+    world.succeed("m1");
+    has(world.status("m1"), "has not erased disk `DATA` of");
+}
+
+#[test]
+fn without_an_install_the_disks_that_the_params_name_must_be_erased() {
+    let mut world = lab(&json!({"erase-disks": ["DISK1"]}));
+    world.refuses(claim("a", 1), "would not erase disk `DATA` of");
+    world.set_params(&json!({"erase-disks": ["DISK1"], "install-disk": {"serial": "DISK1"}}));
+    world.run(claim("a", 1));
+    world.run(release("a"));
+    world.succeed("m1");
+    assert_eq!(world.pool_phases(), "free -");
+    has(world.status("m1"), "unknown: ");
+}
+
+#[test]
+fn a_release_without_an_erase_frees_the_machine_and_leaves_its_disks_unknown() {
+    let mut world = lab(&json!({"install-disk": {"serial": "LUN"}}));
+    world.put(
+        "task",
+        json!({"name": "purge", "script": "my-wipe", "destroys": true}),
+    );
+    world.run(claim("a", 1));
+    world.install_with_agent();
+    world.run(release("a"));
+    world.succeed("m1");
+    assert_eq!(world.pool_phases(), "free -");
+    has(world.status("m1"), "unknown: ");
+    assert_eq!(world.disk_words(), "");
+}
+
+#[test]
+fn an_inventory_drops_built_in_disks_that_are_gone_but_not_external_ones() {
+    let mut world = lab(&json!({"install-disk": {"serial": "STICK"}}));
+    world.run_installer("m1", Status::Done);
+    world.set_params(&json!({"install-storage": layout(false)}));
+    world.run_installer("m1", Status::Done);
+    world.report_disks(&["DISK1"]);
+    assert_eq!(world.disk_words(), "DISK1=os STICK=os");
+
+    let (machine, reason) = (world.uuid("m1"), Some(String::new()));
+    world.run(LifecycleCommand::Maintenance { machine, reason });
+    world.report_disks(&["DISK1"]);
+    assert_eq!(world.disk_words(), "DISK1=os");
+}
+
+#[test]
+fn an_install_that_would_erase_a_kept_disk_is_warned_of() {
+    let mut world = lab(&json!({"install-storage": layout(true)}));
+    world.run_installer("m1", Status::Done);
+    assert_eq!(world.install_findings(), ["", ""]);
+    world.set_params(&json!({"install-disk": {"serial": "DATA"}}));
+    has(&world.install_findings()[1], "would erase disk `DATA`");
+    world.set_params(&json!({"install-layout-hook": "mine"}));
+    has(&world.install_findings()[1], "may erase disk `DATA`");
+}
+
+#[test]
+fn a_bootenv_says_whether_it_takes_a_layout() {
+    let mut world = lab(&json!({"install-storage": layout(true), "erase-disks": ALL}));
+    world.put(
+        "bootenv",
+        json!({"name": "deb", "kernel": "k", "installs": true}),
+    );
+    has(
+        &world.install_findings()[1],
+        "may ignore param `install-storage`",
+    );
+    world.put(
+        "bootenv",
+        json!({"name": "deb", "kernel": "k", "installs": true, "takes_layout": false}),
+    );
+    has(&world.install_findings()[0], "cannot be used");
+}
+
+#[test]
+fn a_pending_install_cannot_get_the_mac_of_an_installed_machine() {
+    let mut world = lab(&json!({"install-disk": {"serial": "DISK1"}}));
+    world.run_installer("m1", Status::Done);
+    world.run(world.install_order("m2"));
+    let to_second = world.changed("m2", json!({"macs": [mac(1)]}));
+    let swap = Command::Many(vec![
+        world.changed("m1", json!({"macs": [mac(2)]})),
+        to_second.clone(),
+    ]);
+    world.refuses(swap.clone(), "would erase that OS");
+
+    world.run(Command::CancelInstall {
+        machine: world.uuid("m2"),
+    });
+    assert_eq!(world.state.mac_takeovers(&swap).len(), 1);
+    world.run(world.install_order("m2"));
+    world.run(world.changed("m1", json!({"macs": [mac(7)]})));
+    world.refuses(to_second, "would erase that OS");
+}
+
+#[test]
+fn finalizing_moves_an_os_to_its_disks_and_lets_a_running_release_erase_them() {
+    let mut world = lab_with_schema(8, &json!({"install-disk": {"serial": "DISK1"}}));
+    let finalize = |world: &mut World| {
+        world.run(Command::UpdateMember(Box::new(member(1, 9))));
+        world.run(Command::RaiseSchema { to: 9 });
+        world.reload();
+    };
+    world.run_installer("m1", Status::Done);
+    world.run_installer("m2", Status::Done);
+    assert_eq!(world.disk_words(), "");
+    finalize(&mut world);
+    assert_eq!(world.disk_words(), "DISK1=os");
+    assert_eq!(
+        [world.status("m1"), world.status("m2")],
+        ["installed: deb"; 2]
+    );
+
+    let mut world = lab_with_schema(8, &json!({"install-disk": {"serial": "DISK1"}}));
+    world.report_disks(&["DISK1", "DATA"]);
+    world.run(claim("a", 1));
+    world.install_with_agent();
+    world.run(release("a"));
+    finalize(&mut world);
+    world.succeed("m1");
+    assert_eq!(world.pool_phases(), "free -");
+    has(world.status("m1"), "erased: ");
+}
