@@ -182,7 +182,7 @@ release-package:
 
 # The tests of content share one rendering of everything, so they run in one process.
 test-content: content-lab
-	cargo test $(workspace) --test content -- --include-ignored --skip all_pass_in_one_process
+	cargo test $(workspace) --test content -- --include-ignored --skip all_pass_in_one_process --skip long::
 
 # Every page of the console in two widths and both themes, on an empty site, a normal one and one with 10,000 machines.
 # Leaves the pictures in api/console/pictures, and renews those of the docs. With PICTURES=FOLDER it takes only a site

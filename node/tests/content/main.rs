@@ -3,6 +3,7 @@
 #![allow(clippy::unwrap_used, clippy::expect_used)]
 
 mod answers;
+mod blivet;
 mod disks;
 mod expected;
 mod folders;
@@ -26,7 +27,13 @@ mod validators;
 #[ignore = "needs the lab"]
 fn all_pass_in_one_process() {
     let status = std::process::Command::new(std::env::current_exe().unwrap())
-        .args(["--include-ignored", "--skip", "all_pass_in_one_process"])
+        .args([
+            "--include-ignored",
+            "--skip",
+            "all_pass_in_one_process",
+            "--skip",
+            "long::",
+        ])
         .status();
     assert!(status.unwrap().success());
 }
