@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { BMC_PASSWORD, addBmc, busy, controllerOf, running } from './controllers';
-import { MARKUP, api, report as reportHardware, type Tab } from './lab';
+import { MARKUP, api, report as reportHardware, startInstaller, type Tab } from './lab';
 
 const mac = (slot: number) => `52:54:00:09:00:0${slot}`;
 
@@ -146,6 +146,12 @@ export async function installsByPower(tab: Tab) {
   await tab.sees('It has not yet asked a node what to boot.');
   await tab.sees('serial S4EV2-5');
   assert.ok(running.has('r9-3'));
+
+  await api('PATCH', '/bootenvs/lab-install', { takes_install_disk: true });
+  await tab.go('/console/machines/r9-3?tab=storage');
+  await startInstaller(mac(5));
+  await tab.page.getByRole('row', { name: /S4EV2-5 May be partly written lab-install/ }).waitFor();
+  await tab.isAccessible();
 
   for (const [page, text] of [
     ['objects/rules', 'There are no rules yet'],

@@ -2,9 +2,12 @@
 
 use futures::future::join_all;
 use muster_render::machine_token;
+use muster_storage::command::{DiscoveryCommand, PowerCommand};
+use muster_storage::model::Status;
 use serde_json::{Value, json};
+use uuid::Uuid;
 
-use crate::common::rack::column;
+use crate::common::rack::{column, mac};
 use crate::common::{Answer, Api};
 
 const KEY: &str =
@@ -363,6 +366,60 @@ async fn an_offer_says_if_the_release_could_not_run() {
             is_told,
             "{}",
             answer.text
+        );
+    }
+}
+
+fn uuid_of(api: &Api, machine: &str) -> Uuid {
+    api.cluster
+        .read(|state| state.machine(machine).unwrap().uuid)
+}
+
+#[tokio::test]
+async fn an_offer_says_which_disk_a_release_would_not_erase() {
+    let api = site(1).await;
+    let objects = json!([
+        {"kind": "task", "name": "wipe", "script": "wipe", "destroys": true, "erases_disks": true},
+        {"kind": "workflow", "name": "release", "steps": [{"task": "wipe"}]},
+    ]);
+    api.apply(&objects).await.expect(200);
+    let disks = json!([{"name": "sda", "serial": "OS"}, {"name": "sdb", "serial": "DATA"}]);
+    let report = json!({"mac": mac(2), "address": "10.77.0.90", "agent": "07".repeat(32), "hardware": {"disks": disks}});
+    let inventory = DiscoveryCommand::Inventory {
+        machine: uuid_of(&api, "m2"),
+        sighting: serde_json::from_value(report).unwrap(),
+    };
+    api.propose(inventory.into()).await;
+    api.change("m2", json!({"params": {"erase-disks": ["DATA"]}}))
+        .await;
+    let offer = json!({"pool": "ci", "machines": ["m2"]});
+    let answer = api.post("/api/v1/pooled/offer", &offer).await.expect(200);
+    let told = answer.text;
+    assert!(told.contains("would not erase disk `OS`"), "{told}");
+}
+
+#[tokio::test]
+async fn a_release_by_pxe_warns_after_an_install_from_virtual_media() {
+    let api = site(1).await;
+    let bmc =
+        json!({"address": "https://127.0.0.1:9", "user": "root", "password": "seven-green-herons"});
+    api.change("m1", json!({"bmc": bmc})).await;
+    claim(&api, "ana", json!({})).await.expect(200);
+    api.install("m1").await;
+    let boot = PowerCommand::netboot(uuid_of(&api, "m1"), true, None);
+    api.propose(boot.into()).await;
+    api.finish_install("m1", Status::Done, "").await;
+
+    for by_virtual_media in [false, true] {
+        api.change("m1", json!({"bmc": {"virtual_media": by_virtual_media}}))
+            .await;
+        let release = json!({"holder": "ana"});
+        let answer = api.post("/api/v1/dry-run/claims/release", &release).await;
+        let told = answer.expect(200).text;
+        assert_eq!(
+            told.contains("boots it by PXE"),
+            !by_virtual_media,
+            "{told}"
         );
     }
 }

@@ -74,6 +74,30 @@ async fn what_installs_is_served_by_order_only() {
 }
 
 #[tokio::test]
+async fn an_installer_may_have_written_only_once_it_has_confirmed() {
+    let site = site().await;
+    let bootenv = json!({"name": "deb", "kernel": "deb/vmlinuz", "kernel_args": "token={{ machine.token }}",
+        "installs": true, "confirms_install": true});
+    site.apply(&json!({"bootenv": bootenv}).to_string()).await;
+    order(&site, 3).await;
+    let metadata = format!(
+        "/machines/{UUID}/t/{}/meta-data",
+        token(&script(&site).await)
+    );
+    let disk = || site.cluster.read(|state| state.disk_summary(machine()));
+
+    site.get(&metadata).await.ok_text();
+    site.get("/artifacts/deb/vmlinuz").await.ok_text();
+    until("the kernel is noted", || disk().since.is_some()).await;
+    assert!(!disk().may_be_written);
+
+    site.get(&format!("{metadata}?confirm=install"))
+        .await
+        .ok_text();
+    until("the confirmation is noted", || disk().may_be_written).await;
+}
+
+#[tokio::test]
 async fn script_is_served_when_its_attempt_is_committed() {
     let site = site().await;
     order(&site, 3).await;

@@ -169,6 +169,7 @@ impl Content {
         let mut had_any = false;
         for bootenv in &mut self.bootenvs {
             had_any |= bootenv.takes_layout.take().is_some()
+                | bootenv.takes_install_disk.take().is_some()
                 | std::mem::take(&mut bootenv.confirms_install);
         }
         for task in &mut self.tasks {

@@ -44,6 +44,7 @@ pub use discovery::{
     Discovered, DiscoveryReport, FormerMark, HardwareChange, Inventory, MarkSelection, Tally,
 };
 pub use disk_states::{DiskContents, DiskState, InstallDisks};
+pub(crate) use hardware::listed_serials;
 pub use hardware::{
     Disk, DiskChoice, Hardware, INSTALL_DISK, Mark, MemoryModule, NetworkCard, Part, printable,
     real_serial, real_uuid,

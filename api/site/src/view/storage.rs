@@ -56,7 +56,8 @@ pub fn storage(state: &State, machine: &Machine, has_passphrase: bool) -> Machin
         None => {
             shown.notes.push(NO_LAYOUT.to_owned());
             if let Some(hardware) = hardware {
-                let choice = state.disks_without_layout(machine, hardware);
+                let param = |name: &str| state.plain_param(Some(machine), name);
+                let choice = state.disks_without_layout(param, hardware);
                 add_choice(&mut shown, hardware, choice);
             }
         }

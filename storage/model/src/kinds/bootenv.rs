@@ -73,6 +73,11 @@ pub struct Bootenv {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(extend("examples" = [true]), transform = kept_by_put)]
     pub takes_layout: Option<bool>,
+    /// Whether its installer writes only to the disks of the param `install-disk`. Otherwise a release must erase all
+    /// disks that it may have taken. Default: true for the built-in OSes and copies of their packs.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(extend("examples" = [true]), transform = kept_by_put)]
+    pub takes_install_disk: Option<bool>,
     /// Whether its installer calls `muster_confirm_install` before it writes to a disk. Muster then knows whether an
     /// install that has failed or was cancelled has left the old OS.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]

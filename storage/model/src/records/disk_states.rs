@@ -211,7 +211,11 @@ impl Lifecycle {
         at: Timestamp,
     ) {
         let Some(targets) = targets else {
-            let system = self.disk_summary(hardware);
+            // The system disks may be those of a cancelled install, which has left the OS on the unnamed disk.
+            let system = match self.disk.last_os() {
+                Some(_) => self.disk.clone(),
+                None => self.disk_summary(hardware),
+            };
             self.disk = DiskState {
                 is_system: false,
                 is_external: false,

@@ -3,6 +3,7 @@
 mod disks;
 mod marks;
 
+pub(crate) use disks::listed_serials;
 pub use disks::{DiskChoice, INSTALL_DISK};
 pub(crate) use marks::is_same_uuid;
 pub use marks::{Mark, real_serial, real_uuid};

@@ -5,7 +5,7 @@ use std::ops::RangeInclusive;
 use serde_json::Value;
 
 use super::{Disk, Hardware};
-use crate::Feature;
+use crate::{Feature, listing};
 
 /// The param that names the disks of an install.
 pub const INSTALL_DISK: &str = "install-disk";
@@ -70,6 +70,19 @@ impl Hardware {
             .iter()
             .filter(|other| other.serial == disk.serial);
         !disk.serial.is_empty() && same.all(|other| other == disk || other.is_same_device(disk))
+    }
+
+    /// Whether a selector is a name such as `/dev/sda`, which the kernel may give to a disk outside `chosen` at the next boot.
+    pub fn may_mean_another_disk(&self, selector: &Value, chosen: &[&Disk]) -> bool {
+        let path = selector.get("path").unwrap_or(selector).as_str();
+        let Some(name) = path.and_then(|path| path.strip_prefix("/dev/")) else {
+            return false;
+        };
+        // The names of one driver begin alike: sd, vd, nvme.
+        let has_same_driver = |disk: &Disk| disk.name.get(..2) == name.get(..2);
+        self.disks
+            .iter()
+            .any(|disk| !disk.removable && has_same_driver(disk) && !chosen.contains(&disk))
     }
 
     fn why_not(&self, item: &Value, count: usize) -> String {
@@ -190,6 +203,11 @@ fn megabytes(text: &str) -> Option<RangeInclusive<u64>> {
         Some('<') => 0..=whole(size + margin),
         _ => whole(size.saturating_sub(margin))..=whole(size + margin),
     })
+}
+
+/// Names some disks in a message.
+pub(crate) fn listed_serials<'a>(serials: impl IntoIterator<Item = &'a str>) -> String {
+    listing::some_of(serials.into_iter().map(|serial| format!("`{serial}`")), 8)
 }
 
 impl Disk {

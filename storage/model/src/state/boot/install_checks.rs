@@ -4,14 +4,12 @@
 use serde_json::Value;
 
 use crate::layout::{INSTALL_STORAGE, REMAINING_DISKS, StorageLayout};
+use crate::records::listed_serials;
 use crate::state::table::State;
-use crate::{Bootenv, Feature, Machine, ObjectKind, listing};
+use crate::{Bootenv, Feature, Machine, ObjectKind};
 
 /// The file of a medium that is a disk image, which brings its own partitions.
 const DISK_IMAGE: &str = "disk.img.gz";
-
-/// The most disks that a warning names.
-const NAMED_MAX: usize = 8;
 
 /// What the requester of an install is told.
 #[derive(Clone, Debug, Default)]
@@ -54,11 +52,15 @@ impl State {
 
     /// Whether an installer does not say if it follows a layout. The checks of packs from before schema 9 refuse one themselves.
     pub fn may_ignore_layout(&self, bootenv: &Bootenv) -> bool {
-        let has_own_check = bootenv
+        bootenv.installs && bootenv.takes_layout.is_none() && !self.has_built_in_checks(bootenv)
+    }
+
+    /// Whether a bootenv has the checks of a built-in OS, or of a copy of its pack.
+    pub(in crate::state) fn has_built_in_checks(&self, bootenv: &Bootenv) -> bool {
+        bootenv
             .checks
             .as_ref()
-            .is_some_and(|checks| self.builds_on_common(ObjectKind::Template, checks));
-        bootenv.installs && bootenv.takes_layout.is_none() && !has_own_check
+            .is_some_and(|checks| self.builds_on_common(ObjectKind::Template, checks))
     }
 
     /// The packs of 0.6.0 would install as if the machine had no layout.
@@ -134,7 +136,7 @@ impl State {
         if let Some(targets) = &targets {
             kept.retain(|serial| targets.erased().any(|disk| disk.serial == **serial));
         }
-        let named = listing::some_of(kept.iter().map(|serial| format!("`{serial}`")), NAMED_MAX);
+        let named = listed_serials(kept.iter().map(|serial| serial.as_str()));
         let verb = if targets.is_some() {
             "would erase"
         } else {

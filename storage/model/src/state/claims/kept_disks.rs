@@ -13,20 +13,10 @@ impl State {
         machine: &Machine,
         plan: &StoragePlan,
     ) -> Option<String> {
-        let pooled = self
-            .pooled(machine.uuid)
-            .filter(|pooled| pooled.is_held() || !pooled.is_withdrawn)?;
-        if self
-            .get::<MachinePool>(&pooled.pool)
-            .is_some_and(|pool| pool.allow_unerased_disks)
-        {
-            return None;
-        }
+        self.pool_of_next_release(machine)
+            .filter(|pool| !pool.allow_unerased_disks)?;
         let hardware = self.hardware(machine.uuid);
-        // The trial of a claim passes a machine that has the claim's params, and those do not steer a release.
-        let stored = self.machine_with_uuid(machine.uuid);
-        let listed = self.plain_param_without_claim(stored, ERASE_DISKS);
-        let erased = serials_to_erase(listed, hardware);
+        let erased = serials_to_erase(self.param_of_release(machine, ERASE_DISKS), hardware);
         let assigned = hardware.and_then(|hardware| plan.assign_disks(hardware).ok());
         let mut assigned = assigned.into_iter().flatten();
         plan.groups.iter().find_map(|group| {

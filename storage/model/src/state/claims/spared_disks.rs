@@ -5,15 +5,13 @@ use serde_json::Value;
 
 use crate::command::ClaimOrder;
 use crate::layout::StoragePlan;
+use crate::records::listed_serials;
 use crate::state::jobs::{ERASE_DISKS, serials_to_erase};
 use crate::state::table::State;
 use crate::{
     Bootenv, DiskChoice, DiskContents, DiskState, Feature, INSTALL_DISK, Job, Lifecycle, Machine,
-    MachinePool, PoolPhase, Pooled, Run, listing,
+    MachinePool, PoolPhase, Pooled, Run,
 };
-
-/// The most disks that a message names.
-const NAMED_MAX: usize = 8;
 
 impl State {
     /// The pool of a machine, if its releases must leave no data behind.
@@ -72,21 +70,35 @@ impl State {
         }
         let mut after = self.lifecycle(machine.uuid).into_owned();
         let os = DiskState::new(DiskContents::Os, Some(&bootenv.name), self.time());
-        let (targets, hardware) = (
-            self.install_disks(machine, bootenv, param),
-            self.hardware(machine.uuid),
-        );
-        after.finish_install(targets.as_ref(), hardware, &os);
-        if targets.is_none() {
-            after.doubt_serials(&self.selected_serials(machine.uuid, param), hardware);
+        let targets = self.install_disks(machine, bootenv, param);
+        self.finish_install_on(&mut after, targets.as_ref(), &os, param);
+        let why = self.spared_by_next_release(machine, &after)?;
+        if targets.is_some() || !self.may_ignore_install_disk(bootenv, param) {
+            return Some(why);
         }
-        self.spared_by_next_release(machine, &after)
+        Some(format!(
+            "{why}; if the installer writes only to the disks of param `{INSTALL_DISK}`, say so with \
+             `muster bootenvs patch {} -p 'takes_install_disk: true'`",
+            bootenv.name
+        ))
     }
 
     fn spared_by_next_release(&self, machine: &Machine, disks: &Lifecycle) -> Option<String> {
-        self.pooled(machine.uuid)
+        self.spared_by_pool(self.pool_of_next_release(machine)?, machine, disks)
+    }
+
+    /// The pool that will release a machine. None for a withdrawn machine that nobody holds.
+    pub(super) fn pool_of_next_release(&self, machine: &Machine) -> Option<&MachinePool> {
+        let pooled = self
+            .pooled(machine.uuid)
             .filter(|pooled| pooled.is_held() || !pooled.is_withdrawn)?;
-        self.spared_by_pool(self.pool_that_erases(machine)?, machine, disks)
+        self.get::<MachinePool>(&pooled.pool)
+    }
+
+    /// A param as a release sees it. The trial of a claim passes a machine that has the claim's params, and those do not
+    /// steer a release.
+    pub(super) fn param_of_release(&self, machine: &Machine, name: &str) -> Option<&Value> {
+        self.plain_param_without_claim(self.machine_with_uuid(machine.uuid), name)
     }
 
     /// Why a release of this pool would fail on a machine whose disks are like this.
@@ -100,9 +112,7 @@ impl State {
             return None;
         }
         let hardware = self.hardware(machine.uuid);
-        // The trial of a claim passes a machine that has the claim's params, and those do not steer a release.
-        let listed =
-            self.plain_param_without_claim(self.machine_with_uuid(machine.uuid), ERASE_DISKS);
+        let listed = self.param_of_release(machine, ERASE_DISKS);
         // The release asks for the serials, and a discovery may bring them until then.
         let lacks_serials = hardware.is_some_and(|hardware| {
             hardware
@@ -184,8 +194,7 @@ impl State {
         is_erased: impl Fn(&str) -> bool,
     ) -> Option<String> {
         let hardware = self.hardware(machine.uuid);
-        let named =
-            self.plain_param_without_claim(self.machine_with_uuid(machine.uuid), INSTALL_DISK);
+        let named = self.param_of_release(machine, INSTALL_DISK);
         let planned = match hardware
             .zip(named)
             .map(|(hardware, named)| hardware.choose_disks(Some(named), self.schema()))
@@ -195,7 +204,7 @@ impl State {
         };
         let mut spared = disks.used_disks(hardware, &planned);
         spared.retain(|serial| !is_erased(serial));
-        let named = listing::some_of(spared.iter().map(|serial| format!("`{serial}`")), NAMED_MAX);
+        let named = listed_serials(spared.iter().copied());
         (!spared.is_empty()).then(|| {
             format!(
                 "disk {named} of machine `{}`, which may have the data of its holder; list all such disks in the machine's param \

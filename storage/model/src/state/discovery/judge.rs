@@ -308,7 +308,7 @@ impl State {
             Some(Ok(plan)) if is_of_content => plan.erased_disks(&sighting.hardware),
             Some(Err(problems)) if is_of_content => DiskChoice::Stops(problems.join("; ")),
             None if is_of_content || plain(INSTALL_DISK).is_some() => {
-                self.disks_without_layout(machine, &sighting.hardware)
+                self.disks_without_layout(plain, &sighting.hardware)
             }
             _ => DiskChoice::Unknown,
         }

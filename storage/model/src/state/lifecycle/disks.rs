@@ -3,6 +3,7 @@
 use serde_json::Value;
 use uuid::Uuid;
 
+use crate::layout::StoragePlan;
 use crate::state::table::State;
 use crate::{
     BmcChange, Bootenv, CONFIRM_INSTALL, Disk, DiskChoice, DiskContents, DiskState, Feature,
@@ -70,70 +71,82 @@ impl State {
             .hardware(machine.uuid)
             .filter(|_| !self.is_own_param(INSTALL_DISK))?;
         let medium = self.medium_of(&bootenv.name, Some(machine));
-        let is_of_pack = self
-            .content_with(ObjectKind::Bootenv, &bootenv.name)
-            .is_some();
-        let disks = match self.storage_plan(None, param, medium) {
-            Some(plan) if bootenv.takes_layout.unwrap_or(is_of_pack) => {
-                plan.ok()?.install_disks(hardware)?
-            }
+        let plan = self.storage_plan(None, param, medium).transpose().ok()?;
+        let takes_layout = bootenv
+            .takes_layout
+            .unwrap_or_else(|| self.is_like_built_in(bootenv));
+        let disks = match &plan {
+            Some(plan) if takes_layout => plan.install_disks(hardware)?,
             Some(_) => return None,
-            None => {
-                // A hook may choose disks itself.
-                let has_hook =
-                    param(self.install_param("install-layout-hook")).is_some_and(|hook| hook != "");
-                let wanted = param(INSTALL_DISK);
-                if has_hook && wanted.is_none() {
-                    return None;
-                }
-                let DiskChoice::Erases(system) = hardware.choose_disks(wanted, self.schema())
-                else {
-                    return None;
-                };
-                InstallDisks {
+            None if self.may_ignore_install_disk(bootenv, param) => return None,
+            None => match self.disks_without_layout(param, hardware) {
+                DiskChoice::Erases(system) => InstallDisks {
                     system,
                     ..InstallDisks::default()
-                }
-            }
+                },
+                DiskChoice::Stops(_) | DiskChoice::Unknown => return None,
+            },
         };
-        let is_named = |disk: &Disk| hardware.is_named_by_serial(disk);
-        (disks.erased().all(is_named) && disks.kept.iter().copied().all(is_named)).then_some(disks)
+        let chosen = Vec::from_iter(disks.erased().chain(disks.kept.iter().copied()));
+        let are_named = chosen.iter().all(|disk| hardware.is_named_by_serial(disk));
+        let may_be_others = disk_selectors(plan.as_ref(), param(INSTALL_DISK))
+            .into_iter()
+            .any(|selector| hardware.may_mean_another_disk(selector, &chosen));
+        (are_named && !may_be_others).then_some(disks)
     }
 
-    /// The serials of the disks that these params name by serial or WWN. The inventory need not have a serial.
-    pub(in crate::state) fn selected_serials<'a>(
+    /// Whether the params name disks, and the installer is not known to keep to them.
+    pub(in crate::state) fn may_ignore_install_disk<'a>(
         &self,
-        machine: Uuid,
+        bootenv: &Bootenv,
+        param: impl Fn(&str) -> Option<&'a Value>,
+    ) -> bool {
+        let takes_it = bootenv
+            .takes_install_disk
+            .unwrap_or_else(|| self.is_like_built_in(bootenv));
+        param(INSTALL_DISK).is_some() && !takes_it
+    }
+
+    /// Whether a bootenv is that of a built-in OS, or of a copy of its pack.
+    fn is_like_built_in(&self, bootenv: &Bootenv) -> bool {
+        self.builds_on_common(ObjectKind::Bootenv, &bootenv.name)
+            && self.has_built_in_checks(bootenv)
+    }
+
+    /// Counts the disks as used that these params name by serial or WWN, for an install whose disks Muster cannot tell. The
+    /// inventory need not have them.
+    fn doubt_selected_disks<'a>(
+        &self,
+        lifecycle: &mut Lifecycle,
         param: impl Fn(&str) -> Option<&'a Value> + Copy,
-    ) -> Vec<String> {
-        let selectors = match (self.storage_plan(None, param, None), param(INSTALL_DISK)) {
-            (Some(Ok(plan)), _) => {
-                let chosen = plan.groups.into_iter().flat_map(|group| group.selectors);
-                chosen.map(|chosen| chosen.selector).collect()
-            }
-            (_, Some(Value::Array(selectors))) => selectors.clone(),
-            (_, selector) => Vec::from_iter(selector.cloned()),
-        };
+    ) {
+        let hardware = self.hardware(lifecycle.machine);
+        let plan = self.storage_plan(None, param, None).and_then(Result::ok);
         let serial_of = |selector: &Value| {
             selector.get("serial").or(selector.get("wwn"))?;
-            let found = self
-                .hardware(machine)
-                .and_then(|hardware| hardware.fitting(selector)?.pop());
+            let found = hardware.and_then(|hardware| hardware.fitting(selector)?.pop());
             found
                 .map(Disk::key)
                 .or(selector["serial"].as_str())
                 .map(str::to_owned)
         };
-        selectors.iter().filter_map(serial_of).collect()
+        let selectors = disk_selectors(plan.as_ref(), param(INSTALL_DISK));
+        let serials = Vec::from_iter(selectors.into_iter().filter_map(serial_of));
+        lifecycle.doubt_serials(&serials, hardware);
     }
 
-    /// Counts the disks as used that the params name of an install whose disks Muster cannot tell.
-    fn doubt_selected_disks(&self, lifecycle: &mut Lifecycle) {
-        let (uuid, machine) = (lifecycle.machine, self.machine_with_uuid(lifecycle.machine));
-        lifecycle.doubt_serials(
-            &self.selected_serials(uuid, |name| self.plain_param(machine, name)),
-            self.hardware(uuid),
-        );
+    /// Gives the disks of a machine the states that an install with these params leaves when it succeeds.
+    pub(in crate::state) fn finish_install_on<'a>(
+        &self,
+        lifecycle: &mut Lifecycle,
+        targets: Option<&InstallDisks<'_>>,
+        os: &DiskState,
+        param: impl Fn(&str) -> Option<&'a Value> + Copy,
+    ) {
+        lifecycle.finish_install(targets, self.hardware(lifecycle.machine), os);
+        if targets.is_none() {
+            self.doubt_selected_disks(lifecycle, param);
+        }
     }
 
     fn disks_of_install(&self, install: &Install) -> Option<InstallDisks<'_>> {
@@ -171,7 +184,8 @@ impl State {
                     && order.order >= install.order
             });
         if targets.is_none() {
-            self.doubt_selected_disks(&mut lifecycle);
+            let machine = self.machine_with_uuid(install.machine);
+            self.doubt_selected_disks(&mut lifecycle, |name| self.plain_param(machine, name));
         }
         self.put_disks(lifecycle);
     }
@@ -204,10 +218,8 @@ impl State {
                 .is_some_and(|machine| self.installs_static_addresses(machine)),
             ..DiskState::new(DiskContents::Os, Some(&install.bootenv), self.time())
         };
-        lifecycle.finish_install(targets.as_ref(), self.hardware(install.machine), &os);
-        if targets.is_none() {
-            self.doubt_selected_disks(&mut lifecycle);
-        }
+        let param = |name: &str| self.plain_param(machine, name);
+        self.finish_install_on(&mut lifecycle, targets.as_ref(), &os, param);
         self.put_disks(lifecycle);
     }
 
@@ -224,23 +236,24 @@ impl State {
     /// A machine has fetched one of its files. An installer writes only after it has confirmed its install, or at least
     /// after it has got its answers.
     pub(in crate::state) fn note_fetched_file(&mut self, machine: Uuid, path: &str, at: Timestamp) {
-        let Some(install) = self
-            .install(machine)
-            .filter(|_| self.supports(Feature::DiskStates))
-            .cloned()
-        else {
-            return;
+        let may_write = |install: &Install| {
+            path == CONFIRM_INSTALL
+                || install.phase == InstallPhase::Open && self.is_last_question(install, path)
         };
-        // Packs had no `confirms_install` before schema 9, although their installers confirm.
-        let is_last_question = self.bootenv(&install.bootenv).is_some_and(|bootenv| {
-            !bootenv.confirms_install
-                && !self.builds_on_common(ObjectKind::Bootenv, &bootenv.name)
-                && bootenv.file(path).is_some()
-        });
-        if path == CONFIRM_INSTALL || is_last_question && install.phase == InstallPhase::Open {
+        if self.supports(Feature::DiskStates) && self.install(machine).is_some_and(may_write) {
             self.start_attempt(machine, at);
             self.change_disks(machine, |lifecycle, _| lifecycle.allow_writes());
         }
+    }
+
+    /// Whether an installer may write after it has got this file, without asking a node again.
+    fn is_last_question(&self, install: &Install, path: &str) -> bool {
+        // Packs had no `confirms_install` before schema 9, although their installers confirm.
+        self.bootenv(&install.bootenv).is_some_and(|bootenv| {
+            !bootenv.confirms_install
+                && bootenv.file(path).is_some()
+                && !self.builds_on_common(ObjectKind::Bootenv, &bootenv.name)
+        })
     }
 
     /// The script of a step has started.
@@ -313,5 +326,20 @@ impl State {
         if *self.lifecycle(lifecycle.machine) != lifecycle {
             self.put_lifecycle(lifecycle);
         }
+    }
+}
+
+/// What chooses the disks of an install: the groups of its plan, or else the param `install-disk`.
+fn disk_selectors<'a>(
+    plan: Option<&'a StoragePlan>,
+    install_disk: Option<&'a Value>,
+) -> Vec<&'a Value> {
+    match (plan, install_disk) {
+        (Some(plan), _) => {
+            let chosen = plan.groups.iter().flat_map(|group| &group.selectors);
+            chosen.map(|chosen| &chosen.selector).collect()
+        }
+        (None, Some(Value::Array(selectors))) => selectors.iter().collect(),
+        (None, selector) => Vec::from_iter(selector),
     }
 }

@@ -12,6 +12,9 @@ use crate::{
 /// The content pack that declares the params of installs.
 const COMMON: &str = "common";
 
+/// The param with a layout in the installer's own language.
+const LAYOUT_HOOK: &str = "install-layout-hook";
+
 /// The fact of a medium that has a root archive.
 const ROOT_ARCHIVE: &str = "root";
 
@@ -93,15 +96,21 @@ impl State {
         }))
     }
 
-    /// The disks that an installer erases on a machine without a layout.
-    pub fn disks_without_layout<'a>(
+    /// The disks that an installer erases on a machine that has these params and no layout.
+    pub fn disks_without_layout<'a, 'v>(
         &self,
-        machine: &Machine,
+        param: impl Fn(&str) -> Option<&'v Value>,
         hardware: &'a Hardware,
     ) -> DiskChoice<'a> {
-        let param = |name: &str| self.plain_param(Some(machine), name);
+        // The rules of schema 8 know the hook only by its plain name.
+        let hook = if self.supports(Feature::DiskStates) {
+            self.install_param(LAYOUT_HOOK)
+        } else {
+            LAYOUT_HOOK
+        };
         match param(INSTALL_DISK) {
-            None if param("install-layout-hook").is_some() => DiskChoice::Unknown,
+            // A hook may choose disks itself.
+            None if param(hook).is_some() => DiskChoice::Unknown,
             disk => hardware.choose_disks(disk, self.schema()),
         }
     }

@@ -71,13 +71,16 @@ struct History {
 fn site_of(seed: u64, schema: u16, hands_on: bool) -> World {
     let mut world = site_with_schema(schema, 0);
     world.declare_purpose();
-    let takes_layout = world.state.supports(Feature::DiskStates).then_some(true);
-    for name in ["deb", "rpm"] {
-        world.put(
-            "bootenv",
-            json!({"name": name, "kernel": "k", "installs": true, "takes_layout": takes_layout}),
-        );
-    }
+    // `rpm` says nothing, and its installer ignores the params.
+    let says = world.state.supports(Feature::DiskStates).then_some(true);
+    world.put(
+        "bootenv",
+        json!({"name": "deb", "kernel": "k", "installs": true, "takes_layout": says, "takes_install_disk": says}),
+    );
+    world.put(
+        "bootenv",
+        json!({"name": "rpm", "kernel": "k", "installs": true}),
+    );
     world.put(
         "param",
         json!({"name": "install-storage", "schema": {"format": "storage-layout"}}),

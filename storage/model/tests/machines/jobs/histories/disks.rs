@@ -127,7 +127,7 @@ impl History {
             return Ok(());
         }
         self.erase(machine, "an installer")?;
-        self.write_drives(machine, None);
+        self.write_drives(machine, &install.bootenv, false);
         let status = match self.chance.below(8) {
             0 => return Ok(()),
             1 => Status::Failed,
@@ -148,7 +148,7 @@ impl History {
             let (version, server) = (self.world.index, self.server(machine));
             server.disk = std::mem::take(&mut server.coming);
             server.disk.version = version;
-            self.write_drives(machine, Some(&install.bootenv));
+            self.write_drives(machine, &install.bootenv, true);
         }
         Ok(())
     }

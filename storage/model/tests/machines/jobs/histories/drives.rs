@@ -78,12 +78,16 @@ impl History {
         self.request(OPERATOR, command, Intent::Harmless, &[machine]);
     }
 
-    /// An installer writes to the disks that the machine's params name. `os` is its bootenv if it succeeds.
-    pub fn write_drives(&mut self, machine: Uuid, os: Option<&str>) {
-        let (number, params) = (
+    /// An installer writes to the disks that the machine's params name. That of `rpm` always takes the SAN disk.
+    pub fn write_drives(&mut self, machine: Uuid, bootenv: &str, has_succeeded: bool) {
+        let (number, mut params) = (
             self.number_of(machine).unwrap(),
             self.object(machine).params,
         );
+        if bootenv == "rpm" {
+            params = [("install-disk".to_owned(), json!(SAN_PATH))].into();
+        }
+        let os = has_succeeded.then_some(bootenv);
         let system = match params.get("install-disk") {
             Some(path) if path == SAN_PATH => serial("SAN", number),
             Some(selector) => selector["serial"].as_str().unwrap().to_owned(),
@@ -97,6 +101,12 @@ impl History {
         let drives = &mut self.servers[number].drives;
         drives.values_mut().for_each(|drive| drive.os = None);
         drives.extend(data.map(|_| (serial("DATA", number), Drive { user, os: None })));
+        // Neither the params nor an inventory tell the cluster that this disk exists.
+        let is_hidden =
+            params["install-disk"] == SAN_PATH && self.world.state.hardware(machine).is_none();
+        if is_hidden {
+            return;
+        }
         drives.insert(
             system,
             Drive {

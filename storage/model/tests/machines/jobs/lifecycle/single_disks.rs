@@ -1,7 +1,7 @@
 //! Each disk has a state of its own, and a release must erase all that may have its holder's data.
 
 use muster_model::command::{DiscoveryCommand, LifecycleCommand};
-use muster_model::{Command, Disk, Status};
+use muster_model::{Command, Disk, Feature, ObjectKind, Status};
 use serde_json::{Value, json};
 
 use crate::machines::jobs::claims::{claim, claim_with, offer, release, release_by_name};
@@ -25,7 +25,7 @@ fn lab_with_schema(schema: u16, params: &Value) -> World {
         "param",
         json!({"name": "install-storage", "schema": {"format": "storage-layout"}}),
     );
-    world.put("bootenv", json!({"name": "deb", "kernel": "k", "installs": true, "takes_layout": (schema > 8).then_some(true)}));
+    world.declare_installer(json!({"takes_layout": true, "takes_install_disk": true}));
     world.put(
         "task",
         json!({"name": "purge", "script": "purge {{ job.disks }}", "destroys": true}),
@@ -43,6 +43,27 @@ fn lab(params: &Value) -> World {
 }
 
 impl World {
+    /// Gives the site's own bootenv `deb` these fields. Before schema 9 it becomes that of a pack like the built-in ones.
+    fn declare_installer(&mut self, mut bootenv: Value) {
+        bootenv["name"] = "deb".into();
+        bootenv["kernel"] = "k".into();
+        bootenv["installs"] = true.into();
+        if self.state.supports(Feature::DiskStates) {
+            return self.put("bootenv", bootenv);
+        }
+        self.run(Command::Delete {
+            kind: ObjectKind::Bootenv,
+            key: "deb".into(),
+        });
+        self.put("content", json!({"name": "common", "version": "1"}));
+        self.put(
+            "content",
+            json!({"name": "deb", "version": "1", "requires": ["common"],
+                "templates": [{"name": "deb/checks", "contents": "\n"}],
+                "bootenvs": [{"name": "deb", "kernel": "k", "installs": true, "checks": "deb/checks"}]}),
+        );
+    }
+
     fn report_disks(&mut self, serials: &[&str]) {
         let sighting = server_with(1, |hardware| {
             let disks = serials
@@ -122,6 +143,8 @@ fn a_release_that_would_spare_a_written_disk_fails_before_it_erases_one() {
             json!({"install-disk": "/dev/disk/by-path/fc-0"}),
             "disk `LUN` of",
         ),
+        // At the next boot, another disk may have this name.
+        (json!({"install-disk": "/dev/sda"}), "disk `LUN` of"),
         (
             json!({"install-storage": layout(false), "erase-disks": ["DISK1"]}),
             "disk `DATA` of",
@@ -142,6 +165,36 @@ fn a_release_that_would_spare_a_written_disk_fails_before_it_erases_one() {
         world.succeed("m1");
         has(world.status("m1"), "erased: ");
     }
+}
+
+#[test]
+fn an_installer_that_does_not_say_which_disks_it_takes_may_have_written_any() {
+    let erased = ["DISK1", "DATA"];
+    for (name, value, advice) in [
+        (
+            "install-disk",
+            json!({"serial": "DISK1"}),
+            "takes_install_disk: true",
+        ),
+        ("install-storage", layout(false), "allow_unerased_disks"),
+    ] {
+        let mut world = lab(&json!({name: value, "erase-disks": erased}));
+        world.run(claim("a", 1));
+        assert_eq!(world.install_findings()[0], "");
+        world.declare_installer(json!({}));
+        has(&world.install_findings()[0], advice);
+        world.install_with_agent();
+        world.run(release("a"));
+        has(world.status("m1"), "would not erase disk `LUN` of");
+    }
+}
+
+#[test]
+fn a_name_of_the_kernel_is_followed_if_no_other_disk_can_get_it() {
+    let mut world = lab(&json!({"install-disk": ["/dev/sda", "/dev/sdb"]}));
+    world.report_disks(&["DISK1", "DATA", "STICK"]);
+    world.run_installer("m1", Status::Done);
+    assert_eq!(world.disk_words(), "DATA=os DISK1=os");
 }
 
 #[test]
@@ -236,18 +289,12 @@ fn an_install_that_would_erase_a_kept_disk_is_warned_of() {
 #[test]
 fn a_bootenv_says_whether_it_takes_a_layout() {
     let mut world = lab(&json!({"install-storage": layout(true), "erase-disks": ALL}));
-    world.put(
-        "bootenv",
-        json!({"name": "deb", "kernel": "k", "installs": true}),
-    );
+    world.declare_installer(json!({}));
     has(
         &world.install_findings()[1],
         "may ignore param `install-storage`",
     );
-    world.put(
-        "bootenv",
-        json!({"name": "deb", "kernel": "k", "installs": true, "takes_layout": false}),
-    );
+    world.declare_installer(json!({"takes_layout": false}));
     has(&world.install_findings()[0], "cannot be used");
 }
 
