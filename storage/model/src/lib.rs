@@ -66,7 +66,7 @@ pub use rules::is_host_name;
 pub use state::State;
 pub use values::{
     Arch, BadLoader, BadLoaders, BadMac, BadMacPattern, BadPool, BadSha256, Bmc, BmcAddress,
-    BmcHost, BmcProtocol, BmcSsh, Class, Condition, LOADER_NAME_MAX, Loader, Loaders, LocalBoot,
-    Mac, MacPattern, NextServer, NodeId, Octets, Platform, Pool, Revision, Sha256, SharedName,
-    SharedParams, TextOctets, Timestamp, UnknownArch,
+    BmcHost, BmcProtocol, BmcSsh, Class, CompactMap, Condition, LOADER_NAME_MAX, Loader, Loaders,
+    LocalBoot, Mac, MacPattern, NextServer, NodeId, Octets, Platform, Pool, Revision, Sha256,
+    SharedName, SharedParams, TextOctets, Timestamp, UnknownArch,
 };

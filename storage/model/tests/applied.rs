@@ -22,7 +22,7 @@ fn apply(object: Object, read: Revision, digest: u64) -> Command {
         read,
         digested_by: 1,
         file: None,
-        fields: AppliedFields::from([("bootenv".to_owned(), field)]),
+        fields: AppliedFields::from_iter([("bootenv".to_owned(), field)]),
         bootenv: None,
         set: Default::default(),
     }

@@ -129,9 +129,11 @@ impl Applying {
             .map(|last| last.fields.clone())
             .unwrap_or_default();
         for other in &others {
-            subtract(&mut own, &other.fields);
             // The other set needs an object that is complete.
-            own.retain(|name, _| !required(kind).contains(name) && name != PASSWORD_HASH);
+            own = subtract(own, &other.fields)
+                .into_iter()
+                .filter(|(name, _)| !required(kind).contains(name) && name != PASSWORD_HASH)
+                .collect();
         }
         let mut fields = match &known {
             Some(record) => editable(rights, state, &record.object),

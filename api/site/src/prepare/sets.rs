@@ -4,16 +4,19 @@ use muster_input::merge::{Digest, Fields, join};
 use muster_storage::model::{AppliedField, AppliedFields};
 use serde_json::Value;
 
-/// Removes from `own` the fields that another set has too.
-pub fn subtract(own: &mut AppliedFields, other: &AppliedFields) {
-    own.retain(|name, field| match (field, other.get(name)) {
-        (_, None) => true,
-        (AppliedField::Fields(own), Some(AppliedField::Fields(other))) => {
-            subtract(own, other);
-            !own.is_empty()
-        }
-        (_, Some(_)) => false,
+/// The fields of `own` that another set does not have too.
+pub fn subtract(own: AppliedFields, other: &AppliedFields) -> AppliedFields {
+    let left = own.into_iter().filter_map(|(name, field)| {
+        let field = match (field, other.get(&name)) {
+            (field, None) => field,
+            (AppliedField::Fields(own), Some(AppliedField::Fields(other))) => {
+                AppliedField::Fields(Some(subtract(own, other)).filter(|left| !left.is_empty())?)
+            }
+            (_, Some(_)) => return None,
+        };
+        Some((name, field))
     });
+    left.collect()
 }
 
 /// One map of an object: in the file, as it is stored, and as it would be written.

@@ -7,7 +7,7 @@ use ipnet::IpNet;
 use serde_json::Value;
 
 use super::{KINDS, prefixes, read};
-use crate::Mac;
+use crate::{CompactMap, Mac};
 
 /// Settings with more values than this are not read, because `State::apply` reads them and some steps take quadratic
 /// time. A hypervisor with 200 VLANs and their bridges has about 2,500.
@@ -58,7 +58,7 @@ pub struct DeclaredInterface {
 #[derive(Clone, Debug, Default)]
 pub struct DeclaredNetwork {
     /// By their names.
-    pub interfaces: BTreeMap<String, DeclaredInterface>,
+    pub interfaces: CompactMap<DeclaredInterface>,
 }
 
 impl DeclaredNetwork {
@@ -66,7 +66,7 @@ impl DeclaredNetwork {
     pub fn of(written: &Value) -> Self {
         let mut interfaces = BTreeMap::new();
         if count_values(written) > VALUES_MAX {
-            return Self { interfaces };
+            return Self::default();
         }
         let settings = read(written);
         let kinds = [
@@ -80,8 +80,10 @@ impl DeclaredNetwork {
                 interfaces.insert(name.clone(), DeclaredInterface::of(kind, fields));
             }
         }
-        let mut network = Self { interfaces };
-        network.tidy_members();
+        Self::tidy_members(&mut interfaces);
+        let network = Self {
+            interfaces: interfaces.into(),
+        };
         let nics = network.interfaces.values();
         let nics = nics.filter(|interface| interface.kind == InterfaceKind::Nic);
         let is_too_large = nics.count() > NICS_MAX || network.addresses().count() > ADDRESSES_MAX;
@@ -93,10 +95,10 @@ impl DeclaredNetwork {
     }
 
     /// Leaves out the members that do not exist, and gives a port to only one bond or bridge. No OS takes others.
-    fn tidy_members(&mut self) {
-        let names: BTreeSet<String> = self.interfaces.keys().cloned().collect();
+    fn tidy_members(interfaces: &mut BTreeMap<String, DeclaredInterface>) {
+        let names: BTreeSet<String> = interfaces.keys().cloned().collect();
         let mut ports = BTreeSet::new();
-        for interface in self.interfaces.values_mut() {
+        for interface in interfaces.values_mut() {
             let is_vlan = interface.kind == InterfaceKind::Vlan;
             interface
                 .members

@@ -1,13 +1,12 @@
 //! What the cluster remembers about the files from which objects were applied.
 
-use std::collections::BTreeMap;
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
 use crate::command::Rejection;
 use crate::rules::{check_name, invalid};
-use crate::{ObjectKind, Revision};
+use crate::{CompactMap, ObjectKind, Revision};
 
 /// The name of a set: the objects and fields that one apply is responsible for.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -92,7 +91,7 @@ pub struct AppliedBootenv {
 }
 
 /// The fields of a file, by name.
-pub type AppliedFields = BTreeMap<String, AppliedField>;
+pub type AppliedFields = CompactMap<AppliedField>;
 
 /// What an apply wrote into a field.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

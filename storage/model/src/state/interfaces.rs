@@ -225,7 +225,7 @@ impl State {
         let mut bonds = interfaces.filter(|(_, interface)| interface.kind == InterfaceKind::Bond);
         bonds.find_map(|(name, bond)| {
             let is_unknown =
-                |member: &&String| network.interfaces.get(*member).and_then(own_mac).is_none();
+                |member: &&String| network.interfaces.get(member).and_then(own_mac).is_none();
             Some((
                 name.as_str(),
                 bond.members.iter().find(is_unknown)?.as_str(),

@@ -69,9 +69,9 @@ impl State {
         let all = self.all_applied();
         for applied in all.filter(named).cloned().collect::<Vec<_>>() {
             let mut applied = Applied::clone(&applied);
-            if let Some(AppliedField::Fields(params)) = applied.fields.get_mut("params") {
-                let nothing = AppliedField::Fields(AppliedFields::new());
-                params.insert(param.to_owned(), nothing);
+            if let Some(AppliedField::Fields(params)) = applied.fields.get("params").cloned() {
+                let params = params.with(param, AppliedField::Fields(AppliedFields::new()));
+                applied.fields = applied.fields.with("params", AppliedField::Fields(params));
             }
             self.put_applied(applied);
         }

@@ -35,7 +35,7 @@ impl World {
             read: stored.map(|record| record.revision).unwrap_or_default(),
             object: Object::Machine(machine),
             digested_by: 0,
-            fields: [].into(),
+            fields: muster_model::AppliedFields::new(),
             bootenv: None,
             file: None,
             set: SetName::default(),
