@@ -33,10 +33,7 @@ impl Capped {
     fn start() -> Self {
         let home = tempfile::tempdir().unwrap();
         let dir = home.path().join("n1");
-        let mut command = serve(&dir);
-        // The allocator would reserve a gibibyte at a time.
-        command.env("MIMALLOC_ARENA_RESERVE", "32MiB");
-        let node = started(command.arg("--found"), &dir);
+        let node = started(serve(&dir).arg("--found"), &dir);
         // Only the soft limits, because the workers of the node set their own.
         let capped = Command::new("prlimit")
             .arg(format!("--pid={}", node.0.id()))

@@ -208,9 +208,6 @@ impl Worker {
         let child = Command::new(program)
             .arg(COMMAND)
             .env_clear()
-            // The allocator would reserve a gibibyte at the start. The worker would then be above its limit at once,
-            // and fail whenever it needs one more page from the system.
-            .env("MIMALLOC_ARENA_RESERVE", "32MiB")
             .stdin(OwnedFd::from(of_worker.try_clone()?))
             .stdout(OwnedFd::from(of_worker))
             .stderr(Stdio::null())

@@ -12,7 +12,7 @@ use clap::Parser;
 
 /// As in `muster`. The clients share the processors with the servers, so they must be cheap.
 #[global_allocator]
-static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+static ALLOCATOR: tikv_jemallocator::Jemalloc = tikv_jemallocator::Jemalloc;
 
 /// The benchmarks of `headline`.
 const HEADLINE: [&str; 3] = [

@@ -19,8 +19,9 @@ use serde_json::Value;
 
 /// A write is many small allocations, freed on other threads: with the C library's, a leader under
 /// load spends a fifth of its time on them.
+/// With mimalloc, a node of a full site needs 1.5 times the memory.
 #[global_allocator]
-static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+static ALLOCATOR: tikv_jemallocator::Jemalloc = tikv_jemallocator::Jemalloc;
 
 fn main() -> ExitCode {
     muster_cli::main(Some(&ThisHost))
