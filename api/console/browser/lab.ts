@@ -57,20 +57,10 @@ export async function report(mac: string, hardware: object) {
   assert.ok(answer.ok, await answer.text());
 }
 
-async function fetchText(url: string) {
-  const answer = await fetch(url);
-  const text = await answer.text();
-  assert.ok(answer.ok, text);
-  return text;
-}
-
 /** Asks for the boot script, as iPXE does. */
-export const askForScript = (mac: string) => fetchText(`http://${new URL(HOME).hostname}:8091/boot.ipxe?mac=${mac}`);
-
-/** Boots `lab-install` until it asks whether it may write to the disks. */
-export async function startInstaller(mac: string) {
-  const [, url, token] = /lab\.report=(\S+)\/report .*lab\.token=(\S+)/.exec(await askForScript(mac)) ?? [];
-  await fetchText(`${url}/t/${token}/meta-data?confirm=install`);
+export async function askForScript(mac: string) {
+  const answer = await fetch(`http://${new URL(HOME).hostname}:8091/boot.ipxe?mac=${mac}`);
+  assert.ok(answer.ok, await answer.text());
 }
 
 /** Lets the desk report meanwhile. Where another server gives out the addresses, an agent needs no lease. */

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import { BMC_PASSWORD, addBmc, busy, controllerOf, running } from './controllers';
-import { MARKUP, api, report as reportHardware, startInstaller, type Tab } from './lab';
+import { MARKUP, api, lab, report as reportHardware, type Tab } from './lab';
 
 const mac = (slot: number) => `52:54:00:09:00:0${slot}`;
 
@@ -148,8 +148,9 @@ export async function installsByPower(tab: Tab) {
   assert.ok(running.has('r9-3'));
 
   await api('PATCH', '/bootenvs/lab-install', { takes_install_disk: true });
+  await api('PATCH', '/machines/r9-3', { macs: [mac(5), '02:6d:08:00:00:09'] });
   await tab.go('/console/machines/r9-3?tab=storage');
-  await startInstaller(mac(5));
+  await lab('boot 9');
   await tab.page.getByRole('row', { name: /S4EV2-5 May be partly written lab-install/ }).waitFor();
   await tab.isAccessible();
 

@@ -205,7 +205,7 @@ async function cancelsAndLeaves(tab: Tab) {
   await tab.press('web1');
   await tab.press('Cancel install…');
   await tab.confirms('Cancel the install', 'muster machines cancel web1');
-  await tab.page.getByRole('status', { name: 'State' }).getByText('has started on its disk').waitFor();
+  await tab.page.getByRole('status', { name: 'State' }).getByText('is not known to have written').waitFor();
   await tab.press(/^10\.77\.0\.1\d\d$/);
   await tab.page.getByRole('link', { name: /: Leased, web1/ }).waitFor();
   await tab.press('Admin');
