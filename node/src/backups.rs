@@ -33,6 +33,8 @@ const COMMAND_FAILING: &str = "muster_backup_command_failing";
 const EVERY_MIN: Duration = Duration::from_secs(1);
 /// Between two looks into the directory, at most.
 const LOOK: Duration = Duration::from_secs(30);
+/// Between two looks whether the keys have changed.
+const KEY_LOOK: Duration = Duration::from_secs(1);
 /// Between two attempts that write a file, at most.
 const RETRY: Duration = Duration::from_secs(600);
 /// Each node begins at most so much later than the one before it, which may write into the same directory.
@@ -64,6 +66,7 @@ pub fn describe() {
 #[derive(Clone, Debug)]
 pub struct Schedule {
     dir: PathBuf,
+    data_dir: PathBuf,
     passphrase_file: PathBuf,
     every: Duration,
     keep: usize,
@@ -73,13 +76,14 @@ pub struct Schedule {
 
 impl Schedule {
     /// None if this node makes no scheduled backups.
-    pub fn of(options: &ServeOptions) -> Result<Option<Self>, String> {
+    pub fn of(options: &ServeOptions, data_dir: &Path) -> Result<Option<Self>, String> {
         let line = options.backup_command.clone();
         let command = line
             .filter(|line| !line.trim().is_empty())
             .map(|line| BackupCommand {
                 line,
                 timeout: options.backup_command_timeout,
+                output_file: data_dir.join(command::OUTPUT_FILE),
             });
         let Some(dir) = options.backup_dir.clone() else {
             return match command {
@@ -106,6 +110,7 @@ impl Schedule {
         }
         Ok(Some(Self {
             dir,
+            data_dir: data_dir.to_owned(),
             passphrase_file,
             every: options.backup_every,
             keep: options.backup_keep.get(),
@@ -118,13 +123,19 @@ impl Schedule {
         BackupDirectory::new(&self.dir, cluster.cluster_id(), cluster.node_id())
     }
 
-    /// Whether the node with this rank among so many members is to make a backup now.
+    /// Whether the node with this rank among so many members is to make a backup now. One from before the last
+    /// change of the keys does not count, and then no node waits for its turn.
     fn is_due(
         &self,
         newest: Option<Timestamp>,
+        keys_changed: Option<Timestamp>,
         now: Timestamp,
         (rank, members): (u32, u32),
     ) -> bool {
+        let has_old_keys = |changed| newest.is_some_and(|it| it < changed) && changed <= now;
+        if keys_changed.is_some_and(has_old_keys) {
+            return true;
+        }
         let every = self.every.as_secs().max(1);
         let into_period = now.0 % every.saturating_mul(1000);
         let has_one = newest.is_some_and(|newest| newest.0 >= now.0 - into_period);
@@ -215,6 +226,11 @@ impl Backups {
         })
     }
 
+    /// Whether this node makes scheduled backups, and its last attempt has not failed.
+    pub fn is_working(&self) -> bool {
+        self.schedule.is_some() && self.status.lock().problem.is_none()
+    }
+
     /// Updates the metrics. It is called for each scrape, so the age grows also while the directory hangs.
     pub fn measure(&self, now: Timestamp) {
         if let Some(facts) = self.facts(now) {
@@ -263,12 +279,14 @@ impl Backups {
     async fn keep_backing_up(&self, app: &Shared, schedule: &Schedule) {
         let mut must_prune = false;
         loop {
+            let keys_changed = last_key_change(&app.cluster);
             let result = self.back_up_if_due(app, schedule, &mut must_prune).await;
             // An attempt that has written much is not repeated at once.
             let has_written = matches!(result, Err(BackupError::Write(_)));
             let pause = if has_written { RETRY } else { LOOK };
             self.note(result);
-            tokio::time::sleep(pause.min(schedule.every / 10)).await;
+            let next_change = key_change_after(&app.cluster, keys_changed);
+            let _ = tokio::time::timeout(pause.min(schedule.every / 10), next_change).await;
         }
     }
 
@@ -301,7 +319,7 @@ impl Backups {
         // Read at each look, so that a broken file shows long before the next backup is due.
         let file = schedule.passphrase_file.clone();
         let passphrase = tokio::task::spawn_blocking(move || read_passphrase(&file)).await??;
-        if schedule.is_due(newest, now, rank(cluster)) {
+        if schedule.is_due(newest, last_key_change(cluster), now, rank(cluster)) {
             let missing = back_up(app, schedule, directory.clone(), passphrase, now).await?;
             self.status.lock().missing = missing;
             self.status.lock().newest = Some(now);
@@ -309,14 +327,15 @@ impl Backups {
             *must_prune = true;
         }
         if *must_prune {
-            let keep = schedule.keep;
+            let (keep, every) = (schedule.keep, schedule.every);
             // The backups from before an artifact was lost may have its last copy.
             let oldest = if self.status.lock().missing.is_empty() {
                 0
             } else {
                 keep
             };
-            tokio::task::spawn_blocking(move || directory.prune(keep, oldest, now)).await??;
+            tokio::task::spawn_blocking(move || directory.prune(every, (keep, oldest), now))
+                .await??;
             *must_prune = false;
         }
         Ok(())
@@ -337,6 +356,22 @@ async fn run_command_if_due(
     command.run(&file).await?;
     tracing::info!(file = %file.display(), "the backup command has succeeded");
     Ok(tokio::task::spawn_blocking(move || directory.note_command_done(&file)).await??)
+}
+
+fn last_key_change(cluster: &Cluster) -> Option<Timestamp> {
+    cluster.read(|state| Some(state.cluster()?.key_change?.at))
+}
+
+/// Returns when the keys have changed again, and then stayed as they are for a moment.
+async fn key_change_after(cluster: &Cluster, known: Option<Timestamp>) {
+    let mut seen = known;
+    loop {
+        tokio::time::sleep(KEY_LOOK).await;
+        let before = std::mem::replace(&mut seen, last_key_change(cluster));
+        if seen != known && seen == before {
+            return;
+        }
+    }
 }
 
 /// The place of this node among the members, and their number.
@@ -365,8 +400,8 @@ async fn back_up(
     passphrase: String,
     now: Timestamp,
 ) -> Result<Vec<String>, BackupError> {
-    let target = directory.clone();
-    let partial = tokio::task::spawn_blocking(move || target.create_partial()).await??;
+    let (target, data_dir) = (directory.clone(), schedule.data_dir.clone());
+    let partial = tokio::task::spawn_blocking(move || target.create_partial(&data_dir)).await??;
     let cluster = app.cluster.clone();
     // A backup from a node that is behind could push a better one out.
     cluster.read_linear(|_| ()).await?;
@@ -385,7 +420,8 @@ async fn back_up(
         let file = directory.publish(partial, now)?;
         tracing::info!(file = %file.display(), "made a scheduled backup");
         let missing = backup.artifacts.iter().filter(|note| note.unavailable);
-        Ok::<_, BackupError>(missing.map(|note| note.path.clone()).collect())
+        let missing = missing.map(|note| note.path.clone()).collect();
+        Ok::<_, BackupError>((backup.header.revision, missing))
     };
     let written = tokio::task::spawn_blocking(write).await?;
     if written.is_err() {
@@ -397,7 +433,9 @@ async fn back_up(
             },
         );
     }
-    written.map_err(|error| BackupError::Write(Box::new(error)))
+    let (revision, missing) = written.map_err(|error| BackupError::Write(Box::new(error)))?;
+    app.cluster.note_backup(revision).await;
+    Ok(missing)
 }
 
 #[cfg(test)]
@@ -408,6 +446,7 @@ mod tests {
     fn nodes_take_turns_until_the_period_has_a_backup() {
         let schedule = Schedule {
             dir: PathBuf::new(),
+            data_dir: PathBuf::new(),
             passphrase_file: PathBuf::new(),
             every: Duration::from_secs(86_400),
             keep: 7,
@@ -423,10 +462,13 @@ mod tests {
             (Some(day(9, 0)), day(9, 1439), 1, false),
         ] {
             assert_eq!(
-                schedule.is_due(newest, now, (rank, 3)),
+                schedule.is_due(newest, None, now, (rank, 3)),
                 expected,
                 "{newest:?} {now} {rank}"
             );
         }
+        let rotated = Some(day(9, 600));
+        assert!(schedule.is_due(Some(day(9, 0)), rotated, day(9, 601), (2, 3)));
+        assert!(!schedule.is_due(Some(day(9, 601)), rotated, day(9, 602), (0, 3)));
     }
 }

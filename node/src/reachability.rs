@@ -15,7 +15,7 @@ use std::time::Duration;
 use futures::StreamExt as _;
 use futures::future::join_all;
 use ipnet::IpNet;
-use muster_raft::Cluster;
+use muster_raft::{Cluster, ServedNetwork};
 use muster_storage::NodeId;
 use parking_lot::Mutex;
 use tokio::time::sleep;
@@ -61,16 +61,6 @@ impl Reachability {
             .unreachable
             .iter()
             .any(|found| found.node == node && network.contains(&found.address))
-    }
-
-    /// The networks in which machines reach this node, and no other live one.
-    pub fn served_only_by(&self, node: NodeId) -> Vec<String> {
-        let results = self.0.lock();
-        let networks = results.networks.iter();
-        networks
-            .filter(|network| verdict::serving(network, &results.unreachable) == [node])
-            .map(BootNetwork::name)
-            .collect()
     }
 
     /// Probes the peers, and takes their reports. Never ends.
@@ -163,12 +153,17 @@ impl Reachability {
     }
 
     fn note(&self, cluster: &Cluster, node: NodeId, report: ProbeReport) {
-        let unreachable = {
+        let (unreachable, served) = {
             let mut results = self.0.lock();
             results.reports.insert(node, report);
             results.unreachable = verdict::judge(&results.networks, &results.reports);
-            results.unreachable.clone()
+            let served = results.networks.iter().map(|network| ServedNetwork {
+                name: network.name(),
+                nodes: verdict::serving(network, &results.unreachable),
+            });
+            (results.unreachable.clone(), served.collect())
         };
+        cluster.set_served_networks(served);
         let addresses = cluster.read(|state| {
             unreachable
                 .iter()

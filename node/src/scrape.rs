@@ -269,7 +269,7 @@ pub fn read(
     let survivable = rooms.iter().map(|room| {
         (
             [("room", room.name.as_str())],
-            u64::from(room.problem().is_none()),
+            u64::from(room.problem.is_none()),
         )
     });
     family(&mut text, ROOM_SURVIVABLE, survivable);

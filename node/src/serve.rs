@@ -87,7 +87,7 @@ fn system(doing: impl Into<String>) -> impl FnOnce(io::Error) -> Error {
 pub fn check(data_dir: &Path, options: &ServeOptions) -> Result<(), Error> {
     let address = settings::prepare(data_dir, options)?.find(Duration::ZERO)?;
     Settings::new(options, address)?;
-    backups::Schedule::of(options).map_err(Error::Usage)?;
+    backups::Schedule::of(options, data_dir).map_err(Error::Usage)?;
     services::dns_interfaces(options)?;
     interfaces(&options.dhcp_interfaces).map(drop)
 }
@@ -147,7 +147,7 @@ fn open_more_files() {
 
 async fn run(data_dir: &Path, options: &ServeOptions, log: &Log) -> Result<(), Error> {
     let address_finder = settings::prepare(data_dir, options)?;
-    backups::Schedule::of(options).map_err(Error::Usage)?;
+    backups::Schedule::of(options, data_dir).map_err(Error::Usage)?;
     let metrics = telemetry::metrics()?;
     tokio::spawn(telemetry::keep_up(metrics.clone(), log.dropped.clone()));
     let mut stop_signal = StopSignal::new()?;
@@ -173,7 +173,7 @@ async fn run(data_dir: &Path, options: &ServeOptions, log: &Log) -> Result<(), E
         true => options.of_witness(),
         false => options.clone(),
     };
-    let backups = Backups::new(backups::Schedule::of(options).map_err(Error::Usage)?);
+    let backups = Backups::new(backups::Schedule::of(options, data_dir).map_err(Error::Usage)?);
 
     let stopping = CancellationToken::new();
     let spans = match options.otlp_endpoint.as_deref() {

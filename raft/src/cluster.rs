@@ -4,6 +4,7 @@ mod files;
 mod health;
 mod keys;
 mod rooms;
+mod transfer;
 mod without_quorum;
 
 pub use rooms::Room;
@@ -33,6 +34,7 @@ use crate::leadership::Leadership;
 use crate::lease_promises::{LeasePromises, VouchedByAll};
 use crate::membership::{self, Membership};
 use crate::node::Node;
+use crate::outage::Outages;
 use crate::proposals::{Author, Proposals};
 use crate::questions::{Answerer, Questions};
 use crate::reads::Reads;
@@ -51,6 +53,7 @@ pub struct Parts {
     pub reads: Arc<Reads>,
     pub leadership: Arc<Leadership>,
     pub drain: Arc<Drain>,
+    pub outages: Arc<Outages>,
     pub membership: Arc<Membership>,
     pub secrets: Arc<Secrets>,
     pub credentials: Arc<Credentials>,
@@ -243,13 +246,6 @@ impl Cluster {
     /// longer than an election takes.
     pub async fn outlast_election(&self) -> bool {
         self.parts.node.outlast_election().await
-    }
-
-    /// Hands leadership to a node, or to the one that has most of the log.
-    pub async fn transfer(&self, to: Option<NodeId>) -> Result<(), Error> {
-        let change = Change::TransferTo(to.map_or(0, |id| id.0));
-        let author = self.parts.node.actor().into();
-        self.parts.membership.request(change, author).await
     }
 
     /// The state of the cluster as this node sees it.

@@ -17,6 +17,7 @@ use crate::Error;
 use crate::health::{BrokenPath, Paths, health_of_peer};
 use crate::leadership::Leadership;
 use crate::node::{Node, View};
+use crate::outage::{Outages, can_write};
 use crate::peer::PeerClient;
 use crate::requests::{self, Hints};
 use crate::wire::proto;
@@ -74,6 +75,7 @@ pub struct Drain {
     node: Arc<Node>,
     leadership: Arc<Leadership>,
     paths: Arc<Paths>,
+    outages: Arc<Outages>,
     /// What would be lost by a stop.
     pub transfers: Transfers,
     /// Held while this node is being drained. It is taken before the node asks whether another one
@@ -85,11 +87,17 @@ pub struct Drain {
 
 impl Drain {
     /// Nothing is drained yet.
-    pub fn new(node: &Arc<Node>, leadership: &Arc<Leadership>, paths: &Arc<Paths>) -> Arc<Self> {
+    pub fn new(
+        node: &Arc<Node>,
+        leadership: &Arc<Leadership>,
+        paths: &Arc<Paths>,
+        outages: &Arc<Outages>,
+    ) -> Arc<Self> {
         Arc::new(Self {
             node: Arc::clone(node),
             leadership: Arc::clone(leadership),
             paths: Arc::clone(paths),
+            outages: Arc::clone(outages),
             transfers: Transfers::default(),
             claim: Mutex::default(),
             is_stopping: AtomicBool::new(false),
@@ -205,14 +213,14 @@ impl Drain {
         loop {
             let view = node.view();
             let is_live = |peer| node.peers.is_live(peer);
-            let is_healthy = |peer| node.peers.is_healthy(peer);
-            let broken = self.paths.broken(&view);
-            let has_quorum = node.has_quorum();
-            if may_stop(&view, node.id.0, has_quorum, &broken, is_live, is_healthy) {
+            if is_unneeded(&view, node.id.0, node.has_quorum(), is_live)
+                || self.outages.without(&[node.id]).has_quorum()
+            {
                 return Ok(());
             }
-            if Instant::now() >= deadline || !others_can_write(&view, node.id.0, &[], is_live) {
-                return Err(self.majority_refusal(&view, &broken));
+            let may_recover = can_write(&view, &[], |peer| peer != node.id.0 && is_live(peer));
+            if Instant::now() >= deadline || !may_recover {
+                return Err(self.majority_refusal(&view, &self.paths.broken(&view)));
             }
             tokio::time::sleep(Duration::from_millis(50)).await;
         }
@@ -280,38 +288,14 @@ impl Drain {
     }
 }
 
-/// Whether stopping a node makes nothing worse: it does not vote, it is the only voter, there is no quorum anyway, or the
-/// healthy others can write without it.
-pub fn may_stop(
+/// Whether a node's stop cannot cost the quorum: it does not vote, it is the only voter, or there is no quorum anyway.
+pub fn is_unneeded(
     view: &View,
     node: u64,
     has_quorum: bool,
-    broken: &[BrokenPath],
     is_live: impl Fn(u64) -> bool,
-    is_healthy: impl Fn(u64) -> bool,
 ) -> bool {
     let voters = view.all_voters();
     let is_lost_anyway = !has_quorum && !view.is_quorum(|id| id == node || is_live(id));
-    let is_unneeded = !voters.contains(&node) || voters.len() == 1 || is_lost_anyway;
-    is_unneeded || others_can_write(view, node, broken, is_healthy)
-}
-
-/// Whether another voter could lead a majority of all voters without this node. Only nodes for which `counts` holds
-/// take part.
-fn others_can_write(
-    view: &View,
-    node: u64,
-    broken: &[BrokenPath],
-    counts: impl Fn(u64) -> bool,
-) -> bool {
-    can_write(view, broken, |id| id != node && counts(id))
-}
-
-/// Whether one of these voters could lead a majority of them, despite the broken paths.
-pub fn can_write(view: &View, broken: &[BrokenPath], takes_part: impl Fn(u64) -> bool) -> bool {
-    let can_lead = |leader: u64| {
-        let is_cut_off = |id: u64| broken.iter().any(|path| path.connects(leader, id));
-        takes_part(leader) && view.is_quorum(|id| takes_part(id) && !is_cut_off(id))
-    };
-    view.all_voters().into_iter().any(can_lead)
+    !voters.contains(&node) || voters.len() == 1 || is_lost_anyway
 }

@@ -27,6 +27,7 @@ use crate::lease_promises::LeasePromises;
 use crate::membership::learn_addresses;
 use crate::node::{Health, Node, View};
 use crate::rollback::Rollback;
+use crate::tls::PeerTrust;
 use crate::wire::proto;
 use crate::wire::proto::beat::Beat as Kind;
 use dialler::PeerDialler;
@@ -52,6 +53,7 @@ pub struct StatusSources {
     pub health: Arc<HealthMonitor>,
     pub rollback: Arc<Rollback>,
     pub fork_guard: Arc<ForkGuard>,
+    pub trust: PeerTrust,
 }
 
 /// Tells peers how this node is, and hears how they are.

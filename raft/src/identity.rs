@@ -25,6 +25,9 @@ pub const IDENTITY_FILE: &str = "node.json";
 /// The file with the [`Successor`].
 const SUCCESSOR_FILE: &str = "successor.json";
 
+/// The name of the file with a proof of recovery, before the id of the old cluster.
+const PROOF_PREFIX: &str = "recovered-from-";
+
 /// Who this node is. Written last when a directory is set up.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -235,14 +238,32 @@ impl Files {
         self.write(SUCCESSOR_FILE, &text, 0o644)
     }
 
-    /// The proof that this node was recovered from a cluster.
+    /// The clusters for which this node has a proof of recovery.
+    pub fn recovered_from(&self) -> Vec<Uuid> {
+        let entries = fs::read_dir(&self.dir).into_iter().flatten().flatten();
+        let names = entries.filter_map(|entry| entry.file_name().into_string().ok());
+        let old_cluster = |name: String| name.strip_prefix(PROOF_PREFIX)?.parse().ok();
+        names.filter_map(old_cluster).collect()
+    }
+
+    /// The proof that this node's cluster was recovered from another one.
     pub fn recovery_proof(&self, old_cluster: Uuid) -> Result<Option<Vec<u8>>, Error> {
-        self.read(&format!("recovered-from-{old_cluster}"))
+        self.read(&format!("{PROOF_PREFIX}{old_cluster}"))
     }
 
     /// Writes it.
     pub fn set_recovery_proof(&self, old_cluster: Uuid, proof: &[u8]) -> Result<(), Error> {
-        self.write(&format!("recovered-from-{old_cluster}"), proof, 0o600)
+        self.write(&format!("{PROOF_PREFIX}{old_cluster}"), proof, 0o600)
+    }
+
+    /// The key with which this node binds that proof to its own key.
+    pub fn proof_signer(&self, old_cluster: Uuid) -> Result<Option<Vec<u8>>, Error> {
+        self.read(&format!("{PROOF_PREFIX}{old_cluster}.key"))
+    }
+
+    /// Writes it.
+    pub fn set_proof_signer(&self, old_cluster: Uuid, signer: &[u8]) -> Result<(), Error> {
+        self.write(&format!("{PROOF_PREFIX}{old_cluster}.key"), signer, 0o600)
     }
 
     /// What is wrong with one of them.

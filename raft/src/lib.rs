@@ -36,6 +36,7 @@ mod trim;
 // Keys, certificates and secrets.
 mod credentials;
 mod keyring;
+mod recoveries;
 mod secrets;
 
 // Files, which are copied outside the log.
@@ -46,6 +47,7 @@ mod drain;
 mod health;
 mod leadership;
 mod membership;
+mod outage;
 mod rollback;
 mod status;
 mod upgrade;
@@ -93,6 +95,7 @@ pub use muster_storage::backup::{ArtifactNote, Header};
 pub use muster_storage::state::Gone;
 pub use node::{ForeignCaller, Health, HealthState};
 pub use options::{Limits, Options, Start, Timing};
+pub use outage::{Outage, ServedNetwork};
 pub use passwords::derive_from_password;
 pub use proposals::Author;
 pub use questions::Answerer;

@@ -12,15 +12,14 @@ use std::path::{Path, PathBuf};
 
 use muster_storage::model::Member;
 use muster_storage::{Revision, State, Timestamp};
-use prost::Message;
 use uuid::Uuid;
 
-use crate::Error;
 use crate::identity::{Files, Identity, RECOVERED};
 use crate::refound::{NewMember, Refounded, refound, write_rows};
 use crate::store::Inspection;
 use crate::tls::{KeySuccession, NodeKey, RecoveryClaim};
-use crate::wire::proto::RecoveryProof;
+use crate::wire::proto::Recovery;
+use crate::{Error, recoveries};
 use owner::OwnerKeeper;
 
 /// The files and directories of a node, in the order in which they are moved aside. Without the
@@ -65,6 +64,8 @@ pub struct Loss {
     pub given_up: Vec<Member>,
     /// Whether it still has its key, with which it can make those members stop.
     pub can_stop_others: bool,
+    /// Whether it is a witness, and so has no artifacts.
+    pub is_witness: bool,
 }
 
 impl Survivor {
@@ -108,22 +109,14 @@ impl Survivor {
             revision: self.state.revision(),
             at: self.state.time(),
             given_up: others.cloned().collect(),
-            can_stop_others: self.proof().is_some(),
+            can_stop_others: self.key().is_some(),
+            is_witness: self.member.witness,
         })
     }
 
     /// None if the key is lost. That must not prevent the recovery.
-    fn proof(&self) -> Option<RecoveryProof> {
-        let key = NodeKey::from_pem(&self.files.node_key().ok()??).ok()?;
-        let succession = self
-            .files
-            .succession()
-            .and_then(|text| KeySuccession::parse(&text, key.hash().0));
-        let claim = RecoveryClaim {
-            cluster: self.identity.cluster_id,
-            member: self.identity.node_id,
-        };
-        claim.sign(&key, &succession.unwrap_or_default()).ok()
+    fn key(&self) -> Option<NodeKey> {
+        NodeKey::from_pem(&self.files.node_key().ok()??).ok()
     }
 
     /// Makes the directory a new cluster of this node alone. The old data is put aside below it, in
@@ -144,13 +137,13 @@ impl Survivor {
         if prepared.exists() {
             fs::remove_dir_all(&prepared).map_err(doing())?;
         }
-        if let Some(proof) = self.proof() {
-            self.files
-                .set_recovery_proof(self.identity.cluster_id, &proof.encode_to_vec())?;
-        }
+        let key = self.key();
         let member = NewMember::like(&self.member);
         write_rows(&prepared, &self.state)?;
         let refounded = refound(&prepared, self.state, last, &keyring, member, Vec::new())?;
+        if let Some(key) = key {
+            store_proof(&self.files, &self.identity, &key, refounded.cluster_id)?;
+        }
         drop(self.inspection);
         let aside = format!("before-recovery-{}", self.identity.cluster_id);
         // From here on, no node can start in this directory until the recovery is complete.
@@ -159,6 +152,28 @@ impl Survivor {
         swap(&dir, &aside)?;
         Ok((refounded, aside))
     }
+}
+
+/// Signs, with the key of the old member, that it was recovered into a new cluster.
+fn store_proof(
+    files: &Files,
+    old: &Identity,
+    key: &NodeKey,
+    new_cluster: Uuid,
+) -> Result<(), Error> {
+    let succession = files
+        .succession()
+        .and_then(|text| KeySuccession::parse(&text, key.hash().0));
+    let claim = RecoveryClaim {
+        cluster: old.cluster_id,
+        member: old.node_id,
+    };
+    let recovery = Recovery {
+        old_cluster: old.cluster_id.to_string(),
+        proof: Some(claim.sign(key, &succession.unwrap_or_default())?),
+        signer: Some(claim.delegate(key, new_cluster)?),
+    };
+    recoveries::store(files, &recovery)
 }
 
 /// Lets a node start again that has stopped for a recovered cluster. Returns that cluster, which it ignores from now on.

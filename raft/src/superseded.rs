@@ -1,13 +1,12 @@
 //! Stops the nodes of a cluster once one of its members was recovered, and that new cluster has resumed (ADR 41).
 //!
-//! The old nodes ask for the proof, and only at the address of that member. So a recovered copy on another host stops
+//! The old nodes ask for the proof, and only at the addresses of their members. So a recovered copy on another host stops
 //! nothing, not even while the member is down.
 
 use std::sync::Arc;
 use std::time::Duration;
 
-use muster_storage::{NodeId, State};
-use prost::Message;
+use muster_storage::NodeId;
 use uuid::Uuid;
 
 use crate::digests::step_out;
@@ -15,7 +14,7 @@ use crate::drain::Drain;
 use crate::identity::{Files, Successor};
 use crate::node::Node;
 use crate::peer::join_channel;
-use crate::tls::{self, RecoveryClaim};
+use crate::tls::{self, PeerCertificate, PeerTrust, RecoveryClaim, ShownCertificate};
 use crate::wire::proto::peer_client::PeerClient;
 use crate::wire::proto::{ProveRecoveryRequest, RecoveryProof};
 
@@ -25,51 +24,43 @@ const ASKING: Duration = Duration::from_secs(3);
 /// A node that has just started needs this long to be dialled by a live member.
 const LISTENING: Duration = Duration::from_millis(1500);
 
-/// The proof that this node was recovered from a cluster. Nobody gets it before `muster cluster resume`.
-pub async fn proof_for(node: &Node, old_cluster: Uuid) -> Option<RecoveryProof> {
-    if old_cluster == node.cluster_id || node.memory.read_unless_busy(State::is_paused)? {
-        return None;
-    }
-    let files = Files::at(&node.options.data_dir);
-    let read = move || {
-        files
-            .recovery_proof(old_cluster)
-            .map_err(std::io::Error::other)
-    };
-    let stored = node.memory.host().blocking(None, read).await.ok()??;
-    RecoveryProof::decode(&*stored).ok()
-}
-
 /// Whether a person has decided that this node goes on in spite of that cluster.
 pub fn is_overruled(node: &Node, successor: Uuid) -> bool {
     let known = Files::at(&node.options.data_dir).successor().ok().flatten();
     known.is_some_and(|known| known.is_overruled && known.cluster == successor)
 }
 
-/// Takes this node out of service if the node of `successor` at the address of `peer` proves that it was this peer.
-pub async fn stop_on_proof(node: &Arc<Node>, drain: &Arc<Drain>, peer: u64, successor: Uuid) {
-    let files = Files::at(&node.options.data_dir);
-    let Ok(Some(proof)) = tokio::time::timeout(ASKING, ask(node, &files, peer)).await else {
+/// Takes this node out of service if whatever answers at the address of `peer` proves a recovery. `trusted_cluster` is
+/// the cluster that a certificate of a trusted CA has named there.
+pub async fn stop_on_proof(
+    (node, drain, trust): (&Arc<Node>, &Arc<Drain>, &PeerTrust),
+    peer: u64,
+    trusted_cluster: Option<Uuid>,
+) {
+    let Ok(Some((proof, shown))) = tokio::time::timeout(ASKING, ask(node, peer)).await else {
         return;
     };
-    let claim = RecoveryClaim {
-        cluster: node.cluster_id,
-        member: peer,
+    let Some(claim) = proved_claim(node, peer, &proof) else {
+        return;
     };
-    let recorded_key = node
-        .memory
-        .roster(|roster| Some(roster.member(NodeId(peer))?.key_hash));
-    let is_proved = recorded_key.is_some_and(|key| claim.is_proved_by(&proof, key.0));
-    if !is_proved || !stays_silent(node, peer).await || node.diverged.borrow().is_some() {
+    let successor = match claim.is_bound_to(&proof, shown.key_hash()) {
+        true => proof.new_cluster.parse().ok(),
+        // A proof of 0.7.0 has no binding. Without the CA, it could be the replay of a drill's.
+        false => trusted_cluster.filter(|_| trust.has_issued(&shown)),
+    };
+    let Some(successor) = successor.filter(|successor| !is_overruled(node, *successor)) else {
+        return;
+    };
+    if !stays_silent(node, claim.member).await || node.diverged.borrow().is_some() {
         return;
     }
     let reason = format!(
         "node {} was recovered as cluster {successor}, which has resumed. This node may have writes that are lost there, \
          so move its data aside instead of deleting it, and join again. To go on with the old cluster instead, stop the \
          recovered one, and run `muster node reinstate` on this host",
-        node.name_of(peer)
+        node.name_of(claim.member)
     );
-    let noted = files.set_successor(&Successor {
+    let noted = Files::at(&node.options.data_dir).set_successor(&Successor {
         cluster: successor,
         reason: reason.clone(),
         is_overruled: false,
@@ -80,9 +71,26 @@ pub async fn stop_on_proof(node: &Arc<Node>, drain: &Arc<Drain>, peer: u64, succ
     step_out(node, drain, reason);
 }
 
-async fn ask(node: &Node, files: &Files, peer: u64) -> Option<RecoveryProof> {
-    let ca_pem = files.ca_pem().ok()?;
-    let tls = tls::join_client(tls::pins(&ca_pem)).ok()?;
+/// The recovery that a proof shows. A node with a quorum accepts only that of the member whose address has answered.
+fn proved_claim(node: &Node, peer: u64, proof: &RecoveryProof) -> Option<RecoveryClaim> {
+    let mut members = node.members();
+    if !node.is_in_minority() {
+        members.retain(|member| member.0 == peer);
+    }
+    members.into_iter().find_map(|id| {
+        let recorded = node.memory.roster(|it| Some(it.member(id)?.key_hash))?;
+        let claim = RecoveryClaim {
+            cluster: node.cluster_id,
+            member: id.0,
+        };
+        claim.is_proved_by(proof, recorded.0).then_some(claim)
+    })
+}
+
+/// Returns the proof, and the certificate of the node that has sent it.
+async fn ask(node: &Node, peer: u64) -> Option<(RecoveryProof, PeerCertificate)> {
+    let shown = ShownCertificate::default();
+    let tls = tls::proof_client(&shown).ok()?;
     let channel = join_channel(&node.links.address_of(peer)?, tls)
         .await
         .ok()?;
@@ -93,7 +101,7 @@ async fn ask(node: &Node, files: &Files, peer: u64) -> Option<RecoveryProof> {
         .prove_recovery(request)
         .await
         .ok()?;
-    Some(reply.into_inner())
+    Some((reply.into_inner(), shown.get()?.clone()))
 }
 
 /// Whether nobody hears from a member for a while. Old nodes that have just started elect no leader meanwhile.

@@ -36,7 +36,7 @@ pub struct Upgrade {
     pub under_way: Option<String>,
     /// Why no node may be taken down now. Empty: the first of `left` may be.
     pub not_now: Vec<String>,
-    /// Why the version cannot be the next one of this cluster.
+    /// Why the version cannot be the next one of this cluster. That is also in `not_now`.
     pub warnings: Vec<String>,
 }
 
@@ -82,16 +82,17 @@ pub fn judge(status: &Status, schemas: Schemas, to: Option<String>) -> Upgrade {
     // A node that is draining comes first, because its upgrade has begun already.
     left.sort_by_key(|node| (!node.draining, status.leader == Some(node.id), node.id));
     let under_way = left.first().filter(|node| node.draining);
+    let warnings = Vec::from_iter(target::warning(&to, &left, schemas.present));
+    let mut not_now = not_now(status, under_way.map(|node| node.id));
+    not_now.extend(warnings.iter().cloned());
     Upgrade {
         schema: schemas.present,
         supported: schemas.supported,
         raisable_since: schemas.raisable_since,
         raise_due: schemas.raise_due,
-        not_now: not_now(status, under_way.map(|node| node.id)),
+        not_now,
         under_way: under_way.map(|node| node.name.clone()),
-        warnings: target::warning(&to, &left, schemas.present)
-            .into_iter()
-            .collect(),
+        warnings,
         left: left.iter().map(|node| node.name.clone()).collect(),
         to,
     }

@@ -26,3 +26,14 @@ pub fn artifact_path(medium: &str, sha256: Sha256, file: &str) -> String {
 pub fn short(sha256: Sha256) -> String {
     format!("{:.12}", sha256.to_string())
 }
+
+/// Whether a program is Muster's agent, of an earlier version than this one. It has the text that `--version` prints.
+pub fn is_older_agent(program: &[u8]) -> bool {
+    let numbers =
+        |version: &str| Vec::from_iter(version.split('.').map(|it| it.parse::<u64>().ok()));
+    let pattern = regex::bytes::Regex::new(r"muster-agent ([0-9]+\.[0-9]+\.[0-9]+)").ok();
+    let found = pattern.and_then(|pattern| pattern.captures(program)?.get(1));
+    found.is_some_and(|found| {
+        numbers(&String::from_utf8_lossy(found.as_bytes())) < numbers(env!("CARGO_PKG_VERSION"))
+    })
+}

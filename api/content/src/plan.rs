@@ -132,6 +132,18 @@ impl Catalogs {
         outdated.map(|pack| pack.name.clone()).collect()
     }
 
+    /// The installed packs that are older than the built-in ones, or were stored without the fields of a newer schema.
+    pub fn behind_built_in(&self) -> Vec<String> {
+        let chosen = Names::of(&self.installed);
+        let was_fitted = |pack: &Content| {
+            let mut fitted = chosen.applied_to(pack);
+            fitted.fit_schema_8() && self.installed.get(&pack.name) == Some(&fitted)
+        };
+        let packs = self.built_in.iter();
+        let behind = packs.filter(|pack| self.is_newer_than_installed(pack) || was_fitted(pack));
+        behind.map(|pack| pack.name.clone()).collect()
+    }
+
     fn is_newer_than_installed(&self, pack: &Content) -> bool {
         self.installed
             .get(&pack.name)

@@ -11,6 +11,7 @@ pub mod node;
 pub mod param_schemas;
 pub mod prepare;
 pub mod query;
+pub mod rotation_obstacles;
 pub mod unknown_machines;
 pub mod user_data;
 pub mod view;

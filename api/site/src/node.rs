@@ -73,6 +73,8 @@ pub enum Question {
         /// Its digest.
         ca_sha256: String,
     },
+    /// Whether it makes scheduled backups, and the last attempt has not failed. Since 0.8.0.
+    MakesBackups,
     /// Tells the node to fail now, if the others can go on without it.
     Fail {
         /// How.
@@ -135,12 +137,6 @@ pub trait Node: Send + Sync + 'static {
 
     /// Which nodes machines do not reach, and why.
     fn reachability_warnings(&self) -> Vec<String> {
-        Vec::new()
-    }
-
-    /// The networks in which machines reach this node, and no other live one.
-    fn networks_served_only_by(&self, node: muster_storage::NodeId) -> Vec<String> {
-        let _ = node;
         Vec::new()
     }
 

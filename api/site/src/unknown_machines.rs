@@ -86,6 +86,12 @@ impl Sighting {
             && self.boots(state) == Settings::hold()
     }
 
+    /// The bootenv whose script it has got within so many seconds.
+    pub fn booted_within(&self, state: &State, now: Timestamp, secs: u64) -> Option<String> {
+        (self.request.stage == BootStage::Script && now.secs_since(self.last_seen) < secs)
+            .then(|| self.boots(state))
+    }
+
     /// Its item in the list, for somebody who may read all machines.
     pub fn shown(&self, state: &State) -> UnknownMachine {
         let BootRequest { mac, address, .. } = self.request;

@@ -7,6 +7,7 @@ pub mod health;
 pub mod keyring;
 pub mod nodes;
 pub mod orders;
+mod upgrade_steps;
 
 use std::time::Duration;
 
@@ -222,6 +223,7 @@ async fn upgrade(
         _ => Vec::new(),
     };
     Json(Upgrade {
+        steps: upgrade_steps::remaining(&app, &access.rights, &upgrade).await,
         impact,
         to: upgrade.to,
         schema: upgrade.schema,

@@ -34,6 +34,8 @@ pub const SYNTHETIC: Mac = Mac([0x02, 0x4d, 0x55, 0x53, 0x54, 0x52]);
 endpoints! {
     /// The state of the cluster, as this node sees it.
     pub const GET_CLUSTER: Endpoint<Cluster> = get("/cluster", READ);
+    /// What the site would lack if some nodes were gone: a quorum, files or networks.
+    pub const GET_OUTAGE: Endpoint<Outage, (), OutageQuery> = get("/cluster/outage", READ).refuses(&[404]);
     /// Create a token that new nodes need to join.
     pub const CREATE_JOIN_TOKEN: Endpoint<JoinToken, NewJoinToken> = post("/cluster/join-tokens", ADMIN).statuses(&[201]);
     /// Revoke all join tokens.
@@ -56,15 +58,15 @@ endpoints! {
     pub const CONFIRM_NODE_OFF: Endpoint<Done, RemovedNode> = post("/cluster/confirm-off", ADMIN).refuses(&[404]);
     /// Renew the key and certificate of a node. Default: all nodes, one after the other.
     pub const RENEW_CERTIFICATES: Endpoint<Done, NodeChoice> = post("/cluster/renew-certificates", ADMIN).refuses(&[404]);
-    /// Whether a rotation of the CA is under way, and who lacks the new CA.
+    /// Whether a rotation of the CA is under way, and what stands in its way, also before it begins.
     pub const GET_CA_ROTATION: Endpoint<CaRotation> = get("/cluster/ca-rotation", ADMIN);
     /// Replace the keyring, and trust a new CA beside the present one. Does nothing if a rotation is under way.
     pub const BEGIN_CA_ROTATION: Endpoint<CaRotation, Nothing> = post("/cluster/ca-rotation", ADMIN);
-    /// Give the nodes certificates of the new CA, and drop the old one.
+    /// Encrypt all secrets with the new key, give the nodes certificates of the new CA, and drop the old keys and the old CA.
     pub const FINISH_CA_ROTATION: Endpoint<Done, CaRotationEnd> = post("/cluster/ca-rotation/finish", ADMIN);
     /// Drop the new CA, and keep the old one.
     pub const CANCEL_CA_ROTATION: Endpoint<Done> = delete("/cluster/ca-rotation", ADMIN);
-    /// Replace the keyring, encrypt all secrets with a new key, and delete the older keys.
+    /// Replace the keyring, encrypt all secrets with a new key, and delete the older keys. `force` goes on despite installs.
     pub const ROTATE_KEYS: Endpoint<Rotation> = post("/cluster/rotate-keys", ADMIN);
     /// A backup of the cluster. Its keys are encrypted with the passphrase in Muster-Passphrase.
     pub const GET_BACKUP: Endpoint<Raw, (), BackupQuery> = get("/cluster/backup", Right(Secrets, Backups))
@@ -96,6 +98,12 @@ queries! {
     pub struct UpgradeQuery {
         /// The version to upgrade to, such as `0.7.0` or `v0.7.0`. Default: the newest version that any node runs.
         pub to: Option<String>,
+    }
+
+    /// Which nodes are gone.
+    pub struct OutageQuery {
+        /// Their names or ids, with commas between them. Nodes that are draining or not healthy always count as gone.
+        pub nodes: Option<String>,
     }
 
     /// What a backup has.
@@ -194,6 +202,11 @@ words! {
 }
 
 words! {
+    /// Whether there is a backup from after a rotation. `scheduled`: not yet, but a node is about to make one.
+    pub enum RotationBackup { Done = "done", Scheduled = "scheduled", Missing = "missing" }
+}
+
+words! {
     /// How bad a finding is. After an error machines are not served, or soon will not be. With a warning the site
     /// works, but may not survive the next failure.
     pub enum Severity { Error = "error", Warning = "warning", Note = "note" }
@@ -245,10 +258,24 @@ answers! {
         pub name: String = "a",
         /// The names of its nodes.
         pub nodes: Vec<String> = ["n1"],
-        /// Whether the site would keep its quorum, its service and its files if the room were lost now.
+        /// Whether the site would keep its quorum, its networks and its files if the room were lost now.
         pub survives_loss: bool,
         /// What it would lack otherwise.
         pub problem?: Option<String> = "the remaining healthy nodes would be no connected quorum",
+    }
+
+    /// What the site would lack without some nodes.
+    pub struct Outage {
+        /// Whether it would lack nothing.
+        pub survives: bool,
+        /// Whether the remaining nodes are a quorum, and reach each other.
+        pub quorum: bool,
+        /// How many artifacts and journal files no remaining node has.
+        pub lost_files: usize = 0,
+        /// The networks whose machines reach no remaining node.
+        pub lost_networks: Vec<String> = ["10.77.0.0/24"],
+        /// All that it would lack, in words.
+        pub problem?: Option<String> = "machines in 10.77.0.0/24 reach no remaining node",
     }
 
     /// What the site would lack without a node.
@@ -418,6 +445,16 @@ answers! {
         pub warnings?: Vec<String> = ["`latest` is not a version"],
         /// What the site lacks while the next node is down.
         pub impact?: Vec<String> = ["only node `n1` has `images/base.img`"],
+        /// The steps that remain, in their order. Only a node of the version `to` knows those after the first.
+        pub steps?: Vec<UpgradeStep>,
+    }
+
+    /// A step of an upgrade that remains.
+    pub struct UpgradeStep {
+        /// The command that takes it.
+        pub command: String = "muster cluster finalize",
+        /// Why it is needed.
+        pub reason: String = "the cluster still uses schema 8",
     }
 
     /// The end of an upgrade.
@@ -440,7 +477,7 @@ answers! {
     pub struct CaRotation {
         /// The SHA-256 of the present CA's certificate, as PEM.
         pub ca_sha256: String = CA_SHA256,
-        /// The same for the new CA. Absent unless a rotation is under way, as are the other fields.
+        /// The same for the new CA. Absent unless a rotation is under way, as are the next two fields.
         pub next_ca_sha256?: Option<String> = CA_SHA256,
         /// The certificate of the new CA.
         pub next_ca_pem?: Option<String> = "-----BEGIN CERTIFICATE-----",
@@ -450,8 +487,24 @@ answers! {
         pub nodes_not_ready?: Vec<String> = ["n3"],
         /// The machines whose agents are not known to have it.
         pub agents_not_ready?: Vec<String> = ["m1"],
-        /// Why the old CA is still needed, in words.
+        /// Why the old CA is still needed, in words. Absent unless a rotation is under way, as are the two fields before.
         pub obstacles?: Vec<String> = ["node `n3` is not live"],
+        /// Each node, machine and job that a rotation would lock out or wait for, also before it has begun.
+        pub affected?: Vec<Obstacle>,
+        /// Whether keys are left that a newer one has replaced. Nodes of 0.7.0 do not say it, and drop none with the CA.
+        pub has_old_keys?: Option<bool>,
+        /// Whether a backup has the keys of the last rotation. Absent if no rotation is on record.
+        pub backup?: Option<RotationBackup>,
+    }
+
+    /// Something that a rotation would lock out, or that stands in its way.
+    pub struct Obstacle {
+        /// `node`, `machine`, `job` or `site`.
+        pub kind: String = "machine",
+        /// Its name, its number, or the MAC of an unknown machine.
+        pub name: String = "m1",
+        /// Why, and what to do.
+        pub reason: String = "its new OS has not booted, so its agent could not enroll; boot it",
     }
 
     /// Problems of the site, with the facts behind them.

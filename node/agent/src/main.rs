@@ -65,7 +65,8 @@ fn main() -> ExitCode {
 }
 
 fn version() {
-    println!("muster-agent {}", env!("CARGO_PKG_VERSION"));
+    // One text, because nodes search the program for it.
+    println!(concat!("muster-agent ", env!("CARGO_PKG_VERSION")));
 }
 
 fn variable(name: &str) -> String {

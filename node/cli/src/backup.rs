@@ -9,13 +9,14 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use clap::Args;
 use muster_client::Call;
+use muster_common::reserve::Guarded;
 use muster_types::cluster::{BackupQuery, GET_BACKUP};
 use serde_json::Value;
 use sha2::{Digest as _, Sha256};
 
 use super::host::{self, Host};
 use super::output::Printer;
-use super::{Context, Error, files};
+use super::{Context, Error, files, reserve};
 
 /// `muster backup`.
 #[derive(Clone, Debug, Args)]
@@ -58,7 +59,7 @@ pub(crate) async fn make(context: &Context, options: &BackupOptions) -> Result<(
     {
         file.write_all(&piece).map_err(partial.failed())?;
     }
-    file.sync_all().map_err(partial.failed())?;
+    file.inner.sync_all().map_err(partial.failed())?;
     drop(file);
     let mut described = match context.host {
         Some(host) => host.check_backup(&partial.path, Some(&passphrase))?,
@@ -152,10 +153,11 @@ impl Partial {
     }
 
     /// Only the owner can read the file: it has password hashes and params.
-    pub(super) fn create(&self) -> Result<File, Error> {
+    pub(super) fn create(&self) -> Result<Guarded<File>, Error> {
         let mut options = OpenOptions::new();
         options.write(true).create_new(true).mode(0o600);
-        options.open(&self.path).map_err(self.failed())
+        let file = options.open(&self.path).map_err(self.failed())?;
+        Ok(reserve::guard(&self.dir).around(file))
     }
 
     pub(super) fn keep(&self, name: &Path) -> Result<(), Error> {

@@ -6,8 +6,8 @@ use clap::Subcommand;
 use muster_client::{Call, Payload};
 use muster_types::cluster::{
     CONFIRM_NODE_OFF, CORRECT_TIME, CREATE_JOIN_TOKEN, Cluster, ClusterNode, END_DRAIN,
-    GET_CLUSTER, NewJoinToken, NodeChoice, Nothing, RENEW_CERTIFICATES, REPLACE_NODE,
-    REVOKE_JOIN_TOKENS, ROTATE_KEYS, RemovedNode, Replacement, Room, ServiceAddress,
+    GET_CLUSTER, GET_OUTAGE, NewJoinToken, NodeChoice, Nothing, OutageQuery, RENEW_CERTIFICATES,
+    REPLACE_NODE, REVOKE_JOIN_TOKENS, ROTATE_KEYS, RemovedNode, Replacement, Room, ServiceAddress,
     TRANSFER_LEADERSHIP,
 };
 use serde_json::json;
@@ -27,6 +27,15 @@ pub enum ClusterCommand {
     ///
     /// The command exits with 5 if there is no quorum.
     Status,
+    /// Show what the site would lack if these nodes were gone: a quorum, files or networks.
+    ///
+    /// Nodes that are draining or not healthy count as gone too. The command exits with 1 if the
+    /// site would lack something.
+    WhatIf {
+        /// Names or ids of the nodes.
+        #[arg(required = true)]
+        nodes: Vec<String>,
+    },
     /// Print a token that lets new nodes join.
     ///
     /// Any number of nodes can use it until it expires.
@@ -68,6 +77,8 @@ pub enum ClusterCommand {
         node: String,
     },
     /// Transfer leadership to another node.
+    ///
+    /// If only the link between two rooms is down, run this on the witness to choose the room that works.
     Transfer {
         /// Name or id of the new leader [default: any other node].
         node: Option<String>,
@@ -79,15 +90,20 @@ pub enum ClusterCommand {
     },
     /// Replace the keyring, encrypt all secrets with a new key, and delete the older keys.
     ///
-    /// The command is refused while a machine is being installed, because that machine's token
-    /// would become invalid.
-    RotateKeys,
-    /// Replace the CA of the cluster, without an outage.
+    /// The tokens of all machines become invalid. So the command is refused while a machine is being
+    /// installed, or has not booted its new OS with the agent. `rotate-ca` does all this too.
+    RotateKeys {
+        /// Go on despite such machines. They must be installed again.
+        #[arg(long)]
+        force: bool,
+    },
+    /// Replace all keys and the CA of the cluster, without an outage.
     ///
-    /// The command adds a new CA, and waits until all nodes and agents have it. Then the nodes take
-    /// certificates of it, and the old CA is dropped. If it stops before that, run it again.
-    /// Afterwards people log in again, and join tokens are revoked. After a disk is lost, run
-    /// `rotate-keys` too, and change the passphrase of backups.
+    /// After a disk is lost, remove its node, change the passphrase of backups, and run this command.
+    /// It first lists what stands in its way. It adds a new key and a new CA, and waits until all
+    /// nodes and agents have them. Then it encrypts all secrets again, and drops the old keys and the
+    /// old CA. If it stops before that, run it again. Afterwards other people log in again, and join
+    /// tokens are revoked.
     RotateCa(RotateCa),
     /// Prepare a node for a stop: it hands over leadership and takes no new work.
     ///
@@ -129,6 +145,7 @@ pub async fn run(context: &Context, command: ClusterCommand) -> Result<(), Error
     } = context;
     match command {
         ClusterCommand::Status => status(context).await,
+        ClusterCommand::WhatIf { nodes } => what_if(context, &nodes).await,
         ClusterCommand::JoinToken { revoke: true, .. } => {
             client.send(Call::to(&REVOKE_JOIN_TOKENS, &[])).await?;
             printer.done("all join tokens are revoked")
@@ -171,8 +188,9 @@ pub async fn run(context: &Context, command: ClusterCommand) -> Result<(), Error
                 None => "all nodes have new certificates".to_owned(),
             })
         }
-        ClusterCommand::RotateKeys => {
+        ClusterCommand::RotateKeys { force } => {
             let call = Call::to(&ROTATE_KEYS, &[]).payload(Payload::Json(json!({})));
+            let call = requests::forced(call, force).patience(ca_rotation::RESEALING);
             printer.object(&client.json(call).await?)
         }
         ClusterCommand::RotateCa(flags) => ca_rotation::run(context, flags).await,
@@ -230,6 +248,26 @@ async fn status(context: &Context) -> Result<(), Error> {
         false => context.printer.text(&for_people(&status))?,
     }
     status.quorum.then_some(()).ok_or(Error::NoQuorum)
+}
+
+async fn what_if(context: &Context, nodes: &[String]) -> Result<(), Error> {
+    let query = OutageQuery {
+        nodes: Some(nodes.join(",")),
+    };
+    let call = Call::to(&GET_OUTAGE, &[]).with(&query).newer();
+    let (outage, json) = context.client.ask_with_json(call).await?;
+    if context.printer.for_programs() {
+        context.printer.object(&json)?;
+    } else if outage.survives {
+        let answer = "the site would keep its quorum, its files and its networks\n";
+        context.printer.text(answer)?;
+    }
+    outage.problem.map_or(Ok(()), |problem| {
+        Err(Error::Failed(format!(
+            "without {}, {problem}",
+            nodes.join(", ")
+        )))
+    })
 }
 
 fn holder_lines(status: &ServiceAddress) -> String {

@@ -7,6 +7,7 @@ use muster_client::Client;
 use crate::hints::Hints;
 use crate::host::Host;
 use crate::output::Printer;
+use crate::trust::ContextCa;
 
 /// What every command needs.
 pub struct Context {
@@ -14,6 +15,7 @@ pub struct Context {
     pub(crate) printer: Printer,
     pub(crate) host: Option<&'static dyn Host>,
     pub(crate) hints: Hints,
+    pub(crate) ca: Option<ContextCa>,
 }
 
 /// A command needs only one thread.

@@ -56,6 +56,7 @@ mod progress;
 pub mod reference;
 mod render;
 mod requests;
+mod reserve;
 mod resource;
 mod secret_params;
 mod sets;
@@ -207,7 +208,12 @@ fn execute(
         printer,
         host,
         hints: hints.clone(),
+        ca: trust::ContextCa::of(connection),
     };
+    reserve::set_data_dir(&connection.data_dir);
+    if let Some(ca) = &context.ca {
+        runtime.block_on(ca.drop_former(&context.client));
+    }
     match command {
         Command::Doctor(options) => runtime.block_on(progress::during(doctor::run(&context, connection, &options))),
         Command::Cluster(ClusterCommand::Drill(command)) => {

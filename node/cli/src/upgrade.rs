@@ -12,7 +12,7 @@ use serde_json::Value;
 use tokio::time::Instant;
 
 use super::duration::duration;
-use super::output::table;
+use super::output::{aligned, table};
 use super::requests::warn;
 use super::{Context, Error};
 
@@ -22,7 +22,7 @@ const LOOK: Duration = Duration::from_millis(250);
 /// `muster cluster upgrade`.
 #[derive(Debug, Subcommand)]
 pub enum UpgradeCommand {
-    /// Show how far the upgrade is.
+    /// Show how far the upgrade is, and the command for each step that remains.
     Status(Wanted),
     /// Check whether a node may be taken down now, and print which one.
     ///
@@ -112,7 +112,9 @@ pub async fn drain(context: &Context, node: &str, wait: Duration) -> Result<(), 
 async fn look(context: &Context, Wanted { to }: Wanted) -> Result<(Upgrade, Value), Error> {
     let call = Call::to(&GET_UPGRADE, &[]).with(&UpgradeQuery { to });
     let (upgrade, json) = context.client.ask_with_json(call).await?;
-    warn(&upgrade.warnings);
+    let mut warnings = upgrade.warnings.clone();
+    warnings.retain(|warning| !upgrade.not_now.contains(warning));
+    warn(&warnings);
     warn(&upgrade.impact);
     Ok((upgrade, json))
 }
@@ -135,9 +137,17 @@ async fn status(context: &Context, wanted: Wanted) -> Result<(), Error> {
         "fault",
     ];
     let table = table(&cluster.nodes, &columns);
-    context
-        .printer
-        .text(&format!("{}\n{table}", for_people(&upgrade)))
+    let (state, steps) = (for_people(&upgrade), steps(&upgrade));
+    context.printer.text(&format!("{state}\n{table}{steps}"))
+}
+
+fn steps(upgrade: &Upgrade) -> String {
+    if upgrade.steps.is_empty() {
+        return String::new();
+    }
+    let rows = upgrade.steps.iter();
+    let rows = rows.map(|step| vec![step.command.clone(), format!("# {}", step.reason)]);
+    format!("\nsteps that remain:\n{}", aligned(rows.collect()))
 }
 
 /// The state of the upgrade, in words.

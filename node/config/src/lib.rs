@@ -152,7 +152,7 @@ pub struct ServeOptions {
     /// With `--backup-dir`, make a backup this often, such as 6h or 7d.
     #[arg(long, value_name = "TIME", env = "MUSTER_BACKUP_EVERY", default_value = "24h", value_parser = duration)]
     pub backup_every: Duration,
-    /// With `--backup-dir`, keep this many scheduled backups. Other files are never deleted.
+    /// With `--backup-dir`, keep the scheduled backups of this many periods. Other files are never deleted.
     #[arg(
         long,
         value_name = "COUNT",

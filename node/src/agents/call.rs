@@ -110,10 +110,8 @@ fn note_call(agents: &Agents, claim: Claim, call: &Call) {
         machine: claim.machine,
         credential: claim.secret,
     };
-    let saved = call.authorities.as_ref();
-    let next_ca = saved.and_then(|saved| saved.next_ca_sha256.as_ref()?.parse().ok());
     agents.calls.note(claim.machine);
-    agents.calls.note_next_ca(agent, next_ca);
+    agents.calls.note_next_ca(agent, call.authorities.as_ref());
 }
 
 /// Takes the log of a script that the agent of `worker` is running, perhaps for another machine.

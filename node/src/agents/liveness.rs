@@ -9,6 +9,7 @@ use muster_site::ca_rotation::{AgentId, AgentsWithCa};
 use muster_site::liveness::{Heard, SILENCE_SECS};
 use muster_storage::NodeId;
 use muster_storage::model::Sha256;
+use muster_types::agent::Authorities;
 use parking_lot::Mutex;
 use uuid::Uuid;
 
@@ -25,12 +26,20 @@ pub struct Calls(Arc<Mutex<Memory>>);
 #[derive(Default)]
 struct Memory {
     last: HashMap<Uuid, Instant>,
-    /// When each agent last called, and the digest of the next CA that it had saved then.
-    next_cas: BTreeMap<AgentId, (Instant, Option<Sha256>)>,
+    next_cas: BTreeMap<AgentId, SavedCa>,
     /// The live peers. None without a quorum.
     peers: Option<Vec<NodeId>>,
     /// Since when they are the same. After a change, agents need time to find another node.
     calm_since: Option<Instant>,
+}
+
+/// What an agent has said of its CAs in its last call.
+struct SavedCa {
+    at: Instant,
+    /// The digest of the next CA.
+    next: Option<Sha256>,
+    /// Agents of 0.6.0 say nothing, and cannot take a new CA.
+    is_too_old: bool,
 }
 
 impl Calls {
@@ -40,21 +49,24 @@ impl Calls {
     }
 
     /// Notes which CA an agent has saved beside the present one.
-    pub fn note_next_ca(&self, agent: AgentId, next_ca: Option<Sha256>) {
-        self.0
-            .lock()
-            .next_cas
-            .insert(agent, (Instant::now(), next_ca));
+    pub fn note_next_ca(&self, agent: AgentId, told: Option<&Authorities>) {
+        let saved = SavedCa {
+            at: Instant::now(),
+            next: told.and_then(|told| told.next_ca_sha256.as_ref()?.parse().ok()),
+            is_too_old: told.is_none(),
+        };
+        self.0.lock().next_cas.insert(agent, saved);
     }
 
     /// The agents that have saved a CA, and the others that have called lately.
     pub fn with_ca(&self, ca_sha256: &str) -> AgentsWithCa {
         let (wanted, mut agents) = (ca_sha256.parse().ok(), AgentsWithCa::default());
-        for (agent, (at, saved)) in &self.0.lock().next_cas {
-            if saved.is_some() && *saved == wanted {
+        for (agent, saved) in &self.0.lock().next_cas {
+            if saved.next.is_some() && saved.next == wanted {
                 agents.having.insert(*agent);
-            } else if at.elapsed().as_secs() < SILENCE_SECS {
+            } else if saved.at.elapsed().as_secs() < SILENCE_SECS {
                 agents.lacking.insert(*agent);
+                agents.too_old.extend(saved.is_too_old.then_some(*agent));
             }
         }
         agents

@@ -2,13 +2,14 @@
 //!
 //! It runs once for the newest backup in the directory, whichever node has made it. A note in the directory says for which
 //! backup it has succeeded, so one that has failed or was cut off runs again, also after a restart.
+//!
+//! What it prints can hold a password in any form. So that goes only into a private file on the node.
 
 use std::io;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::{ExitStatus, Stdio};
 use std::time::Duration;
 
-use muster_input::secrets::scrub;
 use nix::sys::signal::{Signal, killpg};
 use nix::unistd::Pid;
 use tokio::io::AsyncReadExt as _;
@@ -17,14 +18,14 @@ use tokio::process::{ChildStderr, Command};
 /// The variable with the path of the backup. The command also gets it as `$1`.
 const FILE_VARIABLE: &str = "MUSTER_BACKUP_FILE";
 
-/// With this name the shell begins its own messages, which quote the command.
+/// The `$0` of the shell.
 const SHELL_NAME: &str = "muster-backup-command";
 
 /// How much of the end of its error output is kept.
 const OUTPUT_KEPT: usize = 4096;
 
-/// How many characters of its last line are shown.
-const LINE_MAX: usize = 300;
+/// The file in the data directory with the end of the error output of the last run that has failed.
+pub const OUTPUT_FILE: &str = "backup-command.log";
 
 /// How long its last output may take after its end. A process that it has left behind can keep the pipe open.
 const LAST_OUTPUT: Duration = Duration::from_secs(1);
@@ -34,15 +35,19 @@ const LAST_OUTPUT: Duration = Duration::from_secs(1);
 pub struct BackupCommand {
     pub line: String,
     pub timeout: Duration,
+    pub output_file: PathBuf,
 }
 
-/// Why the command has not succeeded. No variant has the command itself, which may contain credentials.
+/// Why the command has not succeeded. No variant has the command or its output, which may contain credentials.
 #[derive(Debug, thiserror::Error)]
 pub enum CommandError {
     #[error("cannot run /bin/sh: {0}")]
     Start(#[from] io::Error),
-    #[error("it has ended with {status}{}", last_line(.output))]
-    Failed { status: ExitStatus, output: Vec<u8> },
+    #[error("it has ended with {status}; its error output is in {} on that node", .output_file.display())]
+    Failed {
+        status: ExitStatus,
+        output_file: PathBuf,
+    },
     #[error("it was stopped after {} s; raise --backup-command-timeout if it needs longer", .0.as_secs())]
     TimedOut(Duration),
 }
@@ -87,14 +92,35 @@ impl BackupCommand {
             }
         };
         let status = tokio::time::timeout(self.timeout, ending).await;
-        let status = status.map_err(|_| CommandError::TimedOut(self.timeout))??;
+        drop(reading);
+        let Ok(status) = status else {
+            drop(group);
+            self.save_output(Some(output)).await;
+            return Err(CommandError::TimedOut(self.timeout));
+        };
+        let status = status?;
         // Its id is free for other processes now.
         group.0 = None;
-        drop(reading);
+        self.save_output((!status.success()).then_some(output))
+            .await;
         match status.success() {
             true => Ok(()),
-            false => Err(CommandError::Failed { status, output }),
+            false => Err(CommandError::Failed {
+                status,
+                output_file: self.output_file.clone(),
+            }),
         }
+    }
+
+    /// Replaces the file, or deletes it after a success.
+    async fn save_output(&self, output: Option<Vec<u8>>) {
+        let file = self.output_file.clone();
+        let save = move || match output {
+            Some(output) => muster_common::file::replace(&file, &output, 0o600),
+            None => std::fs::remove_file(&file),
+        };
+        // The exit status is reported without it.
+        let _ = tokio::task::spawn_blocking(save).await;
     }
 }
 
@@ -107,23 +133,4 @@ async fn read_end(pipe: Option<ChildStderr>, kept: &mut Vec<u8>) {
     while pipe.read_buf(kept).await.is_ok_and(|count| count > 0) {
         kept.drain(..kept.len().saturating_sub(OUTPUT_KEPT));
     }
-}
-
-/// The last line of the output after a colon, without the secrets that can be recognised.
-fn last_line(output: &[u8]) -> String {
-    let text = scrub::text(&String::from_utf8_lossy(output));
-    let last = text.lines().map(str::trim).rfind(|line| !line.is_empty());
-    last.map_or_else(String::new, |line| {
-        if line.starts_with(SHELL_NAME) {
-            return ": the shell finds a syntax error in it, or no such program or file".to_owned();
-        }
-        // The cause is usually at the end.
-        let skipped = line.chars().count().saturating_sub(LINE_MAX);
-        let end = line
-            .chars()
-            .skip(skipped)
-            .filter(|letter| !letter.is_control());
-        let cut = if skipped > 0 { "…" } else { "" };
-        format!(": {cut}{}", String::from_iter(end))
-    })
 }

@@ -4,9 +4,11 @@ use std::fs::{self, File, OpenOptions};
 use std::io::{self, BufWriter};
 use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use jiff::civil::DateTime;
 use jiff::tz::TimeZone;
+use muster_common::reserve::ReserveGuard;
 use muster_storage::{NodeId, Timestamp};
 use uuid::Uuid;
 
@@ -88,19 +90,24 @@ impl BackupDirectory {
     }
 
     /// Begins a backup, in the place of one that a crash has left unfinished. Only its owner can read it.
-    pub fn create_partial(&self) -> Result<PartialBackup, DirectoryError> {
+    pub fn create_partial(&self, data_dir: &Path) -> Result<PartialBackup, DirectoryError> {
         let path = self
             .dir
             .join(format!(".{}{}.partial", self.prefix, self.node));
         // If it is there and stays, the next line says why.
         let _ = fs::remove_file(&path);
+        let guard = ReserveGuard {
+            data_dir: data_dir.to_owned(),
+            target_dir: self.dir.clone(),
+        };
+        guard.check(0).map_err(failed("write into", &self.dir))?;
         let file = OpenOptions::new()
             .write(true)
             .create_new(true)
             .mode(0o600)
             .open(&path);
         let file = file.map_err(failed("write into", &self.dir))?;
-        Ok(PartialBackup { path, file })
+        Ok(PartialBackup { path, file, guard })
     }
 
     /// Gives a verified backup its name.
@@ -118,10 +125,19 @@ impl BackupDirectory {
         Ok(path)
     }
 
-    /// Deletes all but the newest backups, and the `oldest` ones.
-    pub fn prune(&self, keep: usize, oldest: usize, now: Timestamp) -> Result<(), DirectoryError> {
+    /// Deletes all backups but those of the newest periods that have one, and of the `oldest` ones. A period can have
+    /// several: after a rotation, or if nodes that share the directory were busy at the same time.
+    pub fn prune(
+        &self,
+        every: Duration,
+        (keep, oldest): (usize, usize),
+        now: Timestamp,
+    ) -> Result<(), DirectoryError> {
+        let backups = self.list(now)?;
+        let period = |made: &Timestamp| made.0 / 1000 / every.as_secs().max(1);
+        let periods = Vec::from_iter(backups.chunk_by(|a, b| period(&a.0) == period(&b.0)));
         let mut result = Ok(());
-        for (_, path) in self.list(now)?.iter().skip(oldest).rev().skip(keep) {
+        for (_, path) in periods.into_iter().skip(oldest).rev().skip(keep).flatten() {
             match fs::remove_file(path) {
                 // Another node that shares the directory was quicker.
                 Err(error) if error.kind() == io::ErrorKind::NotFound => {}
@@ -178,6 +194,7 @@ impl BackupDirectory {
 pub struct PartialBackup {
     path: PathBuf,
     file: File,
+    guard: ReserveGuard,
 }
 
 impl PartialBackup {
@@ -185,8 +202,9 @@ impl PartialBackup {
         &self.path
     }
 
+    /// Fails before the backup uses the reserve of the data disk.
     pub fn writer(&self) -> impl io::Write {
-        BufWriter::with_capacity(1 << 20, &self.file)
+        BufWriter::with_capacity(1 << 20, self.guard.around(&self.file))
     }
 
     pub fn sync(&self) -> Result<(), DirectoryError> {
@@ -216,6 +234,7 @@ mod tests {
         let deleted = [own.name(day(1), 1), own.name(day(2), 512)];
         let kept = [
             own.name(day(3), 1),
+            own.name(day(4).plus_secs(1), 1),
             own.name(day(4), 512),
             own.name(day(99), 1),
             other.name(day(1), 1),
@@ -226,15 +245,16 @@ mod tests {
         for name in deleted.iter().chain(&kept) {
             fs::write(dir.path().join(name), "").unwrap();
         }
-        assert_eq!(own.newest(day(5)).unwrap(), Some(day(4)));
-        own.prune(2, 1, day(5)).unwrap();
+        assert_eq!(own.newest(day(5)).unwrap(), Some(day(4).plus_secs(1)));
+        let every = Duration::from_secs(86_400);
+        own.prune(every, (2, 1), day(5)).unwrap();
         assert_eq!(
             deleted
                 .each_ref()
                 .map(|name| dir.path().join(name).exists()),
             [true, false]
         );
-        own.prune(2, 0, day(5)).unwrap();
+        own.prune(every, (2, 0), day(5)).unwrap();
         for name in deleted.iter().chain(&kept) {
             assert_eq!(
                 dir.path().join(name).exists(),

@@ -186,6 +186,7 @@ impl Case {
             boot_port,
             quorum: true,
             serves_alone: false,
+            has_short_lease: false,
             caught_up: true,
             confirmed: true,
             live: &|_| false,

@@ -40,6 +40,8 @@ pub struct PeerView<'a> {
     pub quorum: bool,
     /// Whether it is in minority mode, and may serve reservations if the settings allow that.
     pub serves_alone: bool,
+    /// Whether the address of the client has a short lease that this node has given.
+    pub has_short_lease: bool,
     /// Whether this node has caught up with a leader at least once since it started.
     pub caught_up: bool,
     /// Whether this node has caught up by read-index since this packet arrived.
@@ -371,6 +373,9 @@ impl Case<'_> {
         }
         match self.confirmable(client_state.address()) {
             Confirmable::Yes(lease, secs) => return self.send(self.ack(lease, secs)),
+            Confirmable::Reserved(secs) if self.would_shorten(client_state, secs) => {
+                return Action::Silent(Reason::NotCaughtUp);
+            }
             Confirmable::Reserved(secs) => {
                 return self.send(self.ack_of(client_state.address(), self.view.node, secs));
             }

@@ -1,5 +1,5 @@
 //! Recent offers and answered packets, of this node and of its peers. Offers are never written (invariant 6). The
-//! tables are bounded, and entries expire within a minute.
+//! tables are bounded, and entries expire within minutes.
 
 use std::collections::VecDeque;
 use std::collections::hash_map::Entry;
@@ -9,6 +9,7 @@ use std::time::{Duration, Instant};
 use bytes::{BufMut as _, Bytes, BytesMut};
 use foldhash::{HashMap, HashMapExt as _};
 use muster_storage::model::{ClientKey, NodeId};
+use muster_storage::state::LEASE_WITHOUT_QUORUM_SECS;
 
 use super::rank::hash;
 
@@ -150,6 +151,8 @@ pub struct Recent {
     offered_to: Table<ClientHash, Offers>,
     exchanges: Table<ExchangeHash, Known>,
     only_here: Table<Ipv4Addr, ()>,
+    /// The addresses that this node has acknowledged for no longer than it may without a quorum.
+    short_leases: Table<Ipv4Addr, ()>,
     /// The exchanges from which `only_here` was concluded, each with its relay and the node that should have answered.
     unheard: Table<ExchangeHash, (Ipv4Addr, NodeId)>,
 }
@@ -272,6 +275,17 @@ impl Recent {
             (Progress::Proposed, noted) => Some((known.peer?, noted)),
             (Progress::Answered, _) => None,
         }
+    }
+
+    /// Records an ACK for at most [`LEASE_WITHOUT_QUORUM_SECS`].
+    pub fn note_short_lease(&mut self, address: Ipv4Addr, now: Instant) {
+        let secs = Duration::from_secs(LEASE_WITHOUT_QUORUM_SECS.into());
+        self.short_leases.insert(address, (), now, secs);
+    }
+
+    /// Whether such a lease is running.
+    pub fn has_short_lease(&self, address: Ipv4Addr, now: Instant) -> bool {
+        self.short_leases.get(&address, now).is_some()
     }
 
     /// Whether a relay has recently sent only to this node.

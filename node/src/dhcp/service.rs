@@ -22,6 +22,7 @@ use muster_site::unknown_machines::BootStage;
 use muster_storage::command::Sent;
 use muster_storage::model::NodeId;
 use muster_storage::state::Classified;
+use muster_storage::state::LEASE_WITHOUT_QUORUM_SECS;
 use muster_storage::{Command, Outcome, State, Timestamp};
 use parking_lot::{Mutex, MutexGuard, RwLock};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
@@ -527,6 +528,12 @@ impl Service {
         if let Err(problem) = self.send_by(exchange, port, path, destination, &bytes) {
             tracing::debug!(address = ?destination, error = %problem, "reply not sent");
             return self.silent(exchange, Reason::SendFailed);
+        }
+        let is_short = reply
+            .lease_secs
+            .is_some_and(|secs| secs <= LEASE_WITHOUT_QUORUM_SECS);
+        if is_short && reply.kind == MessageType::Ack {
+            self.recent().note_short_lease(reply.yiaddr, Instant::now());
         }
         notices.extend(offered(reply, client));
         notices.push(Notice::Exchange(exchange.hash, Progress::Answered));

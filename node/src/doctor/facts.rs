@@ -54,6 +54,9 @@ pub struct ClusterFacts {
     /// Whether a rotation of the CA has begun, and is not finished.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub rotating_ca: bool,
+    /// Whether no backup was made since the last rotation of the keys or the CA.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub lacks_backup_of_keys: bool,
     /// The rooms that nodes have named.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub rooms: Vec<muster_types::cluster::Room>,

@@ -239,6 +239,10 @@ impl Inspector {
                 .map(|node| member(&self.cluster, node))
                 .collect(),
             rotating_ca: self.cluster.read(State::is_rotating_ca),
+            lacks_backup_of_keys: self
+                .cluster
+                .read(State::key_change_without_backup)
+                .is_some(),
             rooms: muster_site::view::rooms(&self.cluster),
             broken_paths: status.broken_paths.clone(),
             blocked: self.cluster.reservation_warnings(),

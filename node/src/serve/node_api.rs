@@ -77,6 +77,7 @@ impl NodeApi {
             Question::AgentsWithCa { ca_sha256 } => Ok(muster_types::values::to_json(
                 &self.agent_calls.with_ca(&ca_sha256),
             )),
+            Question::MakesBackups => Ok(self.inspector.backups.is_working().into()),
             Question::UnknownMachines => {
                 Ok(muster_types::values::to_json(&self.unknown_machines()))
             }
@@ -111,10 +112,6 @@ impl Node for NodeApi {
 
     fn reachability_warnings(&self) -> Vec<String> {
         self.inspector.reachability_warnings()
-    }
-
-    fn networks_served_only_by(&self, node: NodeId) -> Vec<String> {
-        self.inspector.reachability().served_only_by(node)
     }
 
     fn minority_since(&self) -> Option<Timestamp> {

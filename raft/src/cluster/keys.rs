@@ -4,7 +4,7 @@ use futures::future::join_all;
 use muster_storage::command::KeyCommand;
 use muster_storage::model::Sha256;
 use muster_storage::state::ClusterIdentity;
-use muster_storage::{Command, Feature, NodeId, State};
+use muster_storage::{Command, Feature, NodeId, Revision, State};
 
 use super::Cluster;
 use crate::Error;
@@ -76,11 +76,15 @@ impl Cluster {
         }
         self.add_key(author.clone()).await?;
         let cluster = secrets.identity()?;
-        let next = Authority::generate_successor(cluster.id)?;
+        let sealer = secrets.sealer(&cluster)?;
+        let next = Authority::open(&cluster, &sealer)?.generate_successor(cluster.id)?;
+        let has_succession = self.supports(Feature::CaSuccession);
+        let succession = has_succession.then(|| next.succession().text());
         let command = KeyCommand::BeginCaRotation {
             generation: cluster.keyring_generation,
             pem: next.pem().to_owned(),
-            key_sealed: next.sealed_key(&secrets.sealer(&cluster)?, cluster.id)?,
+            key_sealed: next.sealed_key(&sealer, cluster.id)?,
+            succession: succession.unwrap_or_default(),
         };
         self.change_keys(author, command.into()).await
     }
@@ -98,6 +102,19 @@ impl Cluster {
                 .await?;
         }
         Ok(())
+    }
+
+    /// Notes a complete backup of the state at this revision, if it is the first one since a rotation.
+    pub async fn note_backup(&self, revision: Revision) {
+        let change = self.read(State::key_change_without_backup);
+        if change.is_none_or(|change| revision < change.revision) {
+            return;
+        }
+        let proposal = self.own_proposal(KeyCommand::NoteBackup { revision }.into());
+        match self.propose(proposal).await {
+            Ok(outcome) => self.applied(outcome.revision).await,
+            Err(error) => tracing::warn!(%error, "cannot note the first backup since the rotation"),
+        }
     }
 
     /// The members that do not use the keys of this node's state yet, with the reasons.

@@ -8,6 +8,7 @@ impl Cluster {
     pub fn may_serve_reservations_alone(&self) -> bool {
         let node = &self.parts.node;
         node.is_in_minority()
+            && !self.is_witness()
             && node.fault().is_none()
             && !node.abstentions().rolled_back
             && node
@@ -17,6 +18,9 @@ impl Cluster {
 
     /// Which DHCP clients this node serves while it has no quorum, in words.
     pub fn dhcp_without_quorum(&self) -> &'static str {
+        if self.is_witness() {
+            return "it is a witness, and serves no DHCP client at any time";
+        }
         let is_enabled = self.read(|state| state.settings().reservations_without_quorum);
         match (
             self.caught_up_once(),

@@ -58,6 +58,7 @@ pub fn at_start(
     let authority = secrets.authority(NodeId(names.node))?;
     let sign = |authority: &Authority| authority.sign(names, &key.0, now);
     let fresh = authority.as_ref().map(sign).transpose()?;
+    let ca_succession = authority.as_ref().map(|it| it.succession().clone());
     let ca_pem = authority.map_or(ca_pem, |authority| authority.pem().to_owned());
     if let (Some(files), Some(fresh)) = (files, &fresh) {
         files.set_node_certificate(&fresh.pem)?;
@@ -66,6 +67,7 @@ pub fn at_start(
     let succession = files.map(|files| stored_succession(files, &key));
     Ok(fresh.or(stored).map(|certificate| Credential {
         succession: succession.unwrap_or_default(),
+        ca_succession: ca_succession.unwrap_or_default(),
         certificate,
         key,
         ca_pem,
@@ -176,7 +178,7 @@ impl Credentials {
             return Ok(());
         }
         // A node without the state cannot make a certificate, and keeps the one that it got when it joined.
-        let Some((certificate, ca_pem)) = self.certify(&own.key, now)? else {
+        let Some((certificate, authority)) = self.certify(&own.key, now)? else {
             return Ok(());
         };
         if let Some(files) = &self.files {
@@ -184,17 +186,18 @@ impl Credentials {
         }
         tracing::info!(until = ?certificate.until.map(|until| until.to_string()), "renewed the certificate");
         note_end(certificate.until);
-        (own.certificate, own.ca_pem) = (certificate, ca_pem);
+        (own.certificate, own.ca_pem) = (certificate, authority.pem().to_owned());
+        own.ca_succession = authority.succession().clone();
         *certified = others;
         self.holder.renew(&own)
     }
 
-    /// A certificate for a key of this node, and that of its CA; absent before this node has the state.
+    /// A certificate for a key of this node, and the CA that has issued it; absent before this node has the state.
     fn certify(
         &self,
         key: &NodeKey,
         now: Timestamp,
-    ) -> Result<Option<(Certificate, String)>, Error> {
+    ) -> Result<Option<(Certificate, Authority)>, Error> {
         let node = &self.node;
         let names = Names {
             others: &other_addresses(node),
@@ -203,10 +206,7 @@ impl Credentials {
         let Some(authority) = self.secrets.authority(node.id)? else {
             return Ok(None);
         };
-        Ok(Some((
-            authority.sign(&names, &key.0, now)?,
-            authority.pem().to_owned(),
-        )))
+        Ok(Some((authority.sign(&names, &key.0, now)?, authority)))
     }
 
     /// Has a node, this one or another, take a new key.
@@ -271,7 +271,7 @@ impl Credentials {
         let key = NodeKey::generate()?;
         let name = peer_name(self.node.cluster_id, self.node.id.0);
         let succession = own.succession.extend(&name, &own.key, &key)?;
-        let (certificate, ca_pem) =
+        let (certificate, authority) =
             self.certify(&key, self.node.memory.now())?.ok_or_else(|| {
                 Error::Refused(
                     "this node has no data from the cluster yet, so it cannot create a certificate"
@@ -289,7 +289,8 @@ impl Credentials {
             key,
             certificate,
             succession,
-            ca_pem,
+            ca_pem: authority.pem().to_owned(),
+            ca_succession: authority.succession().clone(),
         };
         self.holder.replace(&own)?;
         self.key_hash.send_replace(hash);

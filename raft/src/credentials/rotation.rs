@@ -143,9 +143,9 @@ impl Credentials {
             if let Some(files) = &self.files {
                 files.set_ca_pem(&trusted)?;
             }
-            self.trust.set(&trusted)?;
             tracing::info!("the CAs that this node trusts have changed");
         }
+        self.trust.set(&trusted, &cluster.ca_succession)?;
         let sealer = match self.secrets.sealer(&cluster) {
             Ok(sealer) => sealer,
             Err(missing) => self.fetch_key(&cluster).await?.ok_or(missing)?,

@@ -7,7 +7,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::{fs, io};
 
-use nix::sys::statvfs::statvfs;
+use muster_common::reserve::{DiskSpace, reserve_of};
 use tokio::sync::watch;
 
 use crate::Error;
@@ -17,11 +17,6 @@ use crate::Error;
 const LOW: u64 = 48 << 20;
 /// With this much free space, the node goes on.
 pub const ENOUGH: u64 = 64 << 20;
-/// The part of a disk that artifacts cannot use: a quarter of it, within these bounds.
-const SPARED_SHARE: u64 = 4;
-/// The lower bound of that part.
-pub const SPARED_MIN: u64 = 96 << 20;
-const SPARED_MAX: u64 = 256 << 20;
 /// What opening a store needs beside the room for what its write-ahead log holds.
 const FOR_START: u64 = 8 << 20;
 
@@ -43,23 +38,6 @@ impl Default for Room {
     }
 }
 
-/// Octets of the disk that a directory is on.
-pub struct Octets {
-    all: u64,
-    /// For a process that is not root's as well.
-    pub left: u64,
-}
-
-/// Measures the disk of a directory.
-pub fn octets(dir: &Path) -> io::Result<Octets> {
-    let found = statvfs(dir)?;
-    let size = found.fragment_size();
-    Ok(Octets {
-        all: found.blocks().saturating_mul(size),
-        left: found.blocks_available().saturating_mul(size),
-    })
-}
-
 /// Bytes as whole MiB.
 pub fn mebibytes(octets: u64) -> u64 {
     octets >> 20
@@ -68,7 +46,7 @@ pub fn mebibytes(octets: u64) -> u64 {
 impl Room {
     /// Looks how much there is.
     pub fn look(&self, dir: &Path) -> io::Result<()> {
-        let Octets { all, left } = octets(dir)?;
+        let DiskSpace { all, left } = DiskSpace::of(dir)?;
         metrics::gauge!("muster_raft_disk_size_bytes").set(all as f64);
         metrics::gauge!("muster_raft_disk_free_bytes").set(left as f64);
         self.note(left);
@@ -115,14 +93,9 @@ impl Room {
     }
 }
 
-/// What of a disk of so many octets is not for artifacts.
-pub fn spared(all: u64) -> u64 {
-    (all / SPARED_SHARE).clamp(SPARED_MIN, SPARED_MAX)
-}
-
 /// How many more bytes of artifacts fit on a disk of this size.
 pub fn room_for_artifacts(size: u64, free: u64) -> u64 {
-    free.saturating_sub(spared(size))
+    free.saturating_sub(reserve_of(size))
 }
 
 /// Checks that `more` bytes of an artifact fit on the disk without using the space that is reserved for the log.
@@ -130,8 +103,8 @@ pub fn room_for_artifacts(size: u64, free: u64) -> u64 {
 /// # Errors
 /// Returns `StorageFull` if they do not fit, or the I/O error if the free space cannot be read.
 pub fn check_for_artifact(dir: &Path, more: u64) -> io::Result<()> {
-    let Octets { all, left } = octets(dir)?;
-    let spared = spared(all);
+    let DiskSpace { all, left } = DiskSpace::of(dir)?;
+    let spared = reserve_of(all);
     if left.saturating_sub(more) >= spared {
         return Ok(());
     }
@@ -165,7 +138,7 @@ pub fn check_for_start(dir: &Path) -> Result<(), Error> {
             }
         }
     }
-    let left = octets(dir).map_err(doing())?.left;
+    let left = DiskSpace::of(dir).map_err(doing())?.left;
     if left >= needed {
         return Ok(());
     }

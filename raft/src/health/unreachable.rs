@@ -1,6 +1,6 @@
 //! Explains why a peer is not heard from, by how the last attempt to dial it failed.
 
-use crate::node::{Health, HealthState, Node, View};
+use crate::node::{Contact, Health, HealthState, Node, View};
 use crate::peer::DialFailure;
 
 /// The health of a peer: its own verdict, or else why it is down.
@@ -35,27 +35,33 @@ pub(super) fn no_quorum(node: &Node, view: &View) -> Health {
     if !view.is_quorum(|voter| voter == node.id.0 || node.peers.contact(voter).is_some()) {
         reason += "; if the other nodes have new addresses, restart this one with --join and one of those";
     }
-    if let Some(peer) = follower_of_stranger(node) {
-        let name = node.name_of(peer);
+    if let Some(witness) = witness_in_quorum(node) {
         reason += &format!(
-            "; {name} follows a leader that this node does not know, so if the CA was replaced while this node was \
-             away, run `muster cluster transfer {name}` on another node"
+            "; the witness {} reaches the leader, so to serve this room instead of the other one, run \
+             `muster cluster transfer {}` there",
+            node.name_of(witness),
+            node.options.node_name
         );
     }
     Health::new(HealthState::NoQuorum, reason)
 }
 
-/// A live server whose leader is no member for this node.
-fn follower_of_stranger(node: &Node) -> Option<u64> {
+/// A live witness that follows a member which this node does not hear.
+fn witness_in_quorum(node: &Node) -> Option<u64> {
     let members = node.members();
-    let follows_stranger = |peer: &u64| {
-        let leader = node
-            .peers
-            .live_contact(*peer)
-            .map_or(0, |contact| contact.status.leader);
-        leader != 0 && members.iter().all(|member| member.0 != leader) && !node.is_witness(*peer)
+    let follows_silent_member = |contact: Contact| {
+        let leader = contact.status.leader;
+        contact.replication().is_some_and(|told| told.in_quorum)
+            && members.iter().any(|member| member.0 == leader)
+            && !node.peers.is_live(leader)
     };
-    members.iter().map(|member| member.0).find(follows_stranger)
+    members.iter().map(|member| member.0).find(|peer| {
+        node.is_witness(*peer)
+            && node
+                .peers
+                .live_contact(*peer)
+                .is_some_and(follows_silent_member)
+    })
 }
 
 fn why_silent(node: &Node, peer: u64) -> String {
@@ -79,7 +85,7 @@ fn why_silent(node: &Node, peer: u64) -> String {
             "a second cluster answers at {address}, as happens when --found starts on a data directory whose volume is \
              not mounted"
         ),
-        Some(DialFailure::Reset | DialFailure::Other) => {
+        Some(DialFailure::Reset | DialFailure::OtherMember(_) | DialFailure::Other) => {
             format!("what answers at {address} is not this node")
         }
         None => format!("no status comes from {address}"),

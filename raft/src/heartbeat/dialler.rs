@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use muster_storage::NodeId;
 use tokio::time::{Instant, sleep, timeout};
 use tonic::{Code, Status, Streaming};
 use uuid::Uuid;
@@ -17,8 +18,8 @@ use crate::{copies, digests, superseded};
 const STALL: Duration = Duration::from_millis(1500);
 /// Between two attempts at a peer that turns this node away.
 const TURNED_AWAY: Duration = Duration::from_secs(5);
-/// Between two requests for the proof of a recovery.
-const ASK_FOR_PROOF: Duration = Duration::from_millis(500);
+/// Between two questions to a node that has taken the address of a peer.
+const ASK_AGAIN: Duration = Duration::from_millis(500);
 /// The first call after a broken stream may still be put on the broken connection. So the first attempts are only this
 /// far apart.
 const QUICK_RETRY: Duration = Duration::from_millis(5);
@@ -122,6 +123,11 @@ impl PeerDialler {
             }
         } else if let Some(DialFailure::RefoundedCluster(cluster)) = failure {
             met_stranger(sources, self.peer, cluster).await;
+        } else if failure == Some(DialFailure::ForeignCluster) {
+            // Either side may have replaced its CA since a recovery.
+            ask_for_proof(sources, self.peer, None).await;
+        } else if let Some(DialFailure::OtherMember(other)) = failure {
+            ask_newcomer(node, self.peer, other).await;
         } else if let Some(why) = copies::why_refused(node, status) {
             self.is_doubted = true;
             if was_doubted && node.check_running().is_ok() {
@@ -134,7 +140,7 @@ impl PeerDialler {
     }
 }
 
-/// At a peer's address there is a node of another cluster that has the same certificate authority:
+/// At a peer's address there is a node of another cluster that has the same CA or a later one:
 /// the cluster was recovered or restored. If this node still has a quorum, it goes on until it
 /// gets the proof of a recovery. Otherwise the other cluster is the right one.
 async fn met_stranger(sources: &StatusSources, peer: u64, cluster: Uuid) {
@@ -155,9 +161,32 @@ async fn met_stranger(sources: &StatusSources, peer: u64, cluster: Uuid) {
     }
     let end = Instant::now() + TURNED_AWAY;
     while Instant::now() < end {
-        superseded::stop_on_proof(node, &sources.drain, peer, cluster).await;
-        sleep(ASK_FOR_PROOF).await;
+        ask_for_proof(sources, peer, Some(cluster)).await;
     }
+}
+
+async fn ask_for_proof(sources: &StatusSources, peer: u64, trusted_cluster: Option<Uuid>) {
+    let parts = (&sources.node, &sources.drain, &sources.trust);
+    superseded::stop_on_proof(parts, peer, trusted_cluster).await;
+    sleep(ASK_AGAIN).await;
+}
+
+/// A node that has joined since answers at the address of `peer`. It may be the only one that can tell this node of
+/// its removal.
+async fn ask_newcomer(node: &Node, peer: u64, newcomer: u64) {
+    if node.members().contains(&NodeId(newcomer)) {
+        return;
+    }
+    if let Ok(mut channel) = node
+        .links
+        .side_channel(newcomer, node.links.address_of(peer))
+    {
+        let call = channel.client.probe(proto::ProbeRequest::default());
+        if let Ok(Err(status)) = timeout(STALL, call).await {
+            turned_away(node, newcomer, &status).await;
+        }
+    }
+    sleep(ASK_AGAIN).await;
 }
 
 /// A peer answered with an error. If it refuses this node, wait before the next attempt.

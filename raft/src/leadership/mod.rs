@@ -33,6 +33,8 @@ pub struct Leadership {
     /// Held while the voters change and while leadership is handed over. Otherwise a leader could
     /// leave in the middle of a change.
     handover: Mutex<()>,
+    /// Held while this witness takes leadership in order to hand it to a certain node.
+    pub relay: Mutex<()>,
 }
 
 impl Leadership {
@@ -41,6 +43,7 @@ impl Leadership {
         Arc::new(Self {
             node: Arc::clone(node),
             handover: Mutex::default(),
+            relay: Mutex::default(),
         })
     }
 
@@ -59,6 +62,16 @@ impl Leadership {
     /// [`Error::NoLeader`] when a certain node is asked for and this one does not lead, or another one
     /// was elected: the request is then for the present leader.
     pub async fn transfer(&self, to: Option<u64>) -> Result<(), Error> {
+        if to.is_some_and(|to| to != self.node.id.0 && self.node.is_witness(to)) {
+            return Err(Error::Refused(
+                "that node is a witness, which leads only while no other node can".into(),
+            ));
+        }
+        self.transfer_to_any(to).await
+    }
+
+    /// The same, also to a witness.
+    pub async fn transfer_to_any(&self, to: Option<u64>) -> Result<(), Error> {
         let node = &self.node;
         if to == Some(node.id.0) {
             return Ok(());
@@ -76,13 +89,15 @@ impl Leadership {
             Some(to) if !view.is_voter(to) => {
                 return Err(Error::Refused("that node is not a voter".into()));
             }
-            Some(to) if node.is_witness(to) => {
-                return Err(Error::Refused(
-                    "that node is a witness, which leads only while no other node can".into(),
-                ));
-            }
             Some(to) if !node.peers.is_live(to) => {
-                return Err(Error::Refused("that node is not live".into()));
+                let has_witness = node
+                    .members()
+                    .iter()
+                    .any(|member| node.is_witness(member.0));
+                let advice =
+                    "; if only the link between the rooms is down, run this command on the witness";
+                let advice = if has_witness { advice } else { "" };
+                return Err(Error::Refused(format!("that node is not live{advice}")));
             }
             Some(to) if !self.takes_work(to) => {
                 return Err(Error::Refused("that node is draining".into()));

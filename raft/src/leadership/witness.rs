@@ -19,6 +19,9 @@ pub async fn hand_over_as_witness(leadership: Arc<Leadership>) {
         if !view.leads_quorum(node.id.0) {
             continue;
         }
+        let Ok(_no_relay) = leadership.relay.try_lock() else {
+            continue;
+        };
         let successor = leadership.best_voter(&view);
         if let Some(successor) = successor.filter(|voter| view.has_caught_up(*voter))
             && let Err(error) = leadership.transfer(Some(successor)).await

@@ -8,11 +8,11 @@ use muster_storage::{Actor, Command, Effect, Feature, NodeId, Rejection, State};
 use tonic::Status;
 
 use super::Membership;
-use crate::Error;
 use crate::proposals::Author;
 use crate::tls::{Authority, Names, Request, Token};
 use crate::types::Address;
 use crate::wire::proto;
+use crate::{Error, recoveries};
 
 impl Membership {
     /// Makes a join token that lets nodes in for `ttl`. They trust the authority whose certificate has
@@ -122,6 +122,7 @@ impl Membership {
             certificate_pem: certificate.pem,
             keyring: sealer.key().to_vec().into(),
             keyring_generation: cluster.keyring_generation,
+            recoveries: recoveries::all(node).await,
             members: node.memory.read(|state| {
                 state
                     .members()

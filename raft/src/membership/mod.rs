@@ -147,6 +147,9 @@ impl Membership {
             Some(Change::TransferTo(node)) => {
                 self.leadership.transfer((node != 0).then_some(node)).await
             }
+            Some(Change::TransferToWitness(witness)) => {
+                self.leadership.transfer_to_any(Some(witness)).await
+            }
             None => Err(Error::Refused("the request is empty".into())),
         }
     }

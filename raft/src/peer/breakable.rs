@@ -8,27 +8,25 @@ use std::task::{Context, Poll};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
 /// A connection that breaks when a future resolves.
-pub struct Breakable<S> {
+pub struct Breakable<S, Info = ()> {
     stream: S,
+    /// What its owner knows about the other end.
+    pub info: Info,
     ended: Pin<Box<dyn Future<Output = ()> + Send>>,
 }
 
-impl<S> Breakable<S> {
+impl<S, Info> Breakable<S, Info> {
     /// Breaks when `ended` resolves.
-    pub fn new(stream: S, ended: impl Future<Output = ()> + Send + 'static) -> Self {
+    pub fn new(stream: S, info: Info, ended: impl Future<Output = ()> + Send + 'static) -> Self {
         Self {
             stream,
+            info,
             ended: Box::pin(ended),
         }
     }
-
-    /// The connection itself.
-    pub fn get_ref(&self) -> &S {
-        &self.stream
-    }
 }
 
-impl<S: AsyncRead + Unpin> AsyncRead for Breakable<S> {
+impl<S: AsyncRead + Unpin, Info: Unpin> AsyncRead for Breakable<S, Info> {
     fn poll_read(
         self: Pin<&mut Self>,
         cx: &mut Context<'_>,
@@ -42,7 +40,7 @@ impl<S: AsyncRead + Unpin> AsyncRead for Breakable<S> {
     }
 }
 
-impl<S: AsyncWrite + Unpin> AsyncWrite for Breakable<S> {
+impl<S: AsyncWrite + Unpin, Info: Unpin> AsyncWrite for Breakable<S, Info> {
     fn poll_write(
         self: Pin<&mut Self>,
         cx: &mut Context<'_>,

@@ -19,7 +19,7 @@ use uuid::Uuid;
 use super::breakable::Breakable;
 use super::{CONNECT_TIMEOUT, KEEP_ALIVE, PING_TIMEOUT};
 use crate::Error;
-use crate::tls::{ANY_PEER, Dialler, PeerCertificate, cluster_in};
+use crate::tls::{ANY_PEER, Dialler, PeerCertificate, cluster_in, peer_in};
 
 /// Between two attempts at a peer that does not answer.
 pub const PAUSE: Duration = Duration::from_millis(300);
@@ -40,7 +40,9 @@ pub enum DialFailure {
     HandshakeTimeout,
     /// The connection was closed during the handshake.
     Reset,
-    /// A node of this cluster answered, which was restored or recovered from ours: it has the same CA.
+    /// The node of this cluster with this id answered.
+    OtherMember(u64),
+    /// A node of this cluster answered, which was restored or recovered from ours: it has the same CA, or a later one.
     RefoundedCluster(Uuid),
     /// A node with a certificate from another CA answered.
     ForeignCluster,
@@ -84,9 +86,11 @@ impl DialFailure {
                 presented,
             } => {
                 let own = cluster_in(&expected.to_str());
-                let mut named = presented.iter().filter_map(|name| cluster_in(name));
-                let other = named.find(|cluster| Some(*cluster) != own);
-                other.map_or(Self::Other, Self::RefoundedCluster)
+                match presented.iter().find_map(|name| peer_in(name)) {
+                    Some((cluster, node)) if Some(cluster) == own => Self::OtherMember(node),
+                    Some((cluster, _)) => Self::RefoundedCluster(cluster),
+                    None => Self::Other,
+                }
             }
             _ => Self::Other,
         }
@@ -188,7 +192,7 @@ async fn dial_peer(
             "the node that answered does not have the member's key",
         ));
     }
-    Ok(Breakable::new(stream, ended.cancelled_owned()))
+    Ok(Breakable::new(stream, (), ended.cancelled_owned()))
 }
 
 async fn dial(
@@ -200,11 +204,20 @@ async fn dial(
     let deadline = Instant::now() + CONNECT_TIMEOUT;
     let tcp = timeout_at(deadline, TcpStream::connect(address))
         .await
-        .map_err(|_| io::Error::new(io::ErrorKind::TimedOut, "the peer does not answer"))??;
+        .map_err(|_| io::Error::new(io::ErrorKind::TimedOut, "the peer does not answer"))?
+        .map_err(as_connect_error)?;
     tcp.set_nodelay(true)?;
     timeout_at(deadline, TlsConnector::from(tls).connect(name, tcp))
         .await
         .map_err(|_| io::Error::new(io::ErrorKind::TimedOut, HandshakeTimeout))?
+}
+
+/// Routing rules and local firewalls fail a `connect` with other errors, such as EINVAL and EPERM.
+fn as_connect_error(error: io::Error) -> io::Error {
+    match DialFailure::of(&error) {
+        DialFailure::Other => io::Error::new(io::ErrorKind::HostUnreachable, error),
+        _ => error,
+    }
 }
 
 fn endpoint() -> Endpoint {
@@ -244,7 +257,7 @@ pub fn peer_channel(
     Ok(endpoint().connect_with_connector_lazy(connector))
 }
 
-/// A connection for the first call of a joiner.
+/// A connection for the calls that need no certificate.
 pub async fn join_channel(address: &str, tls: ClientConfig) -> Result<Channel, Error> {
     let tls = Arc::new(tls);
     let target = address.to_owned();

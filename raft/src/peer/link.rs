@@ -183,10 +183,11 @@ impl Links {
             Host::Real => {
                 let (lookup, moved) = (Arc::clone(&self.lookup), Arc::clone(&self.moved));
                 let target = move || {
-                    let mut target = lookup(peer)?;
-                    let usual = moved.address(peer, target.address);
-                    target.address = address.clone().unwrap_or(usual);
-                    Some(target)
+                    let known = lookup(peer);
+                    let key_hash = known.as_ref().and_then(|known| known.key_hash);
+                    let usual = known.map(|known| moved.address(peer, known.address));
+                    let address = address.clone().or(usual)?;
+                    Some(Target { address, key_hash })
                 };
                 let channel = peer_channel(
                     &peer_name(self.cluster, peer),

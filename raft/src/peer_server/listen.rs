@@ -24,7 +24,7 @@ use tonic::transport::Server;
 use tonic::transport::server::Connected;
 
 use super::Service;
-use crate::peer::{Breakable, KEEP_ALIVE, MESSAGE_BYTES, PING_TIMEOUT};
+use crate::peer::{Breakable, KEEP_ALIVE, MESSAGE_BYTES, PING_TIMEOUT, PeerRefusal};
 use crate::tls::PeerCertificate;
 use crate::wire::proto::peer_server::PeerServer;
 
@@ -33,7 +33,7 @@ pub const HANDSHAKES_MAX: usize = 64;
 /// Further handshakes, only from members' addresses, so that strangers cannot keep members out.
 pub const MEMBER_HANDSHAKES_MAX: usize = 32;
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_millis(1500);
-/// Connections without a certificate at a time, and how long each may last.
+/// Connections that are not those of peers at a time, and how long each may last.
 const JOINERS_MAX: usize = 32;
 const JOINER_LIFETIME: Duration = Duration::from_secs(30);
 /// Octets of a message, and calls at a time, on a connection without a certificate.
@@ -48,8 +48,10 @@ const OPEN_CALLS: [&str; 2] = [
 /// What a connection tells the service about its other end.
 #[derive(Clone)]
 pub struct Origin {
-    /// Present unless it is a joiner.
+    /// Present if it is a peer.
     pub certificate: Option<PeerCertificate>,
+    /// Whether it is a node that was removed before the CA was replaced.
+    is_removed: bool,
     /// Calls that it may make at a time as a joiner.
     joins: Arc<Semaphore>,
 }
@@ -60,25 +62,35 @@ impl Origin {
     pub fn member(certificate: PeerCertificate) -> Self {
         Self {
             certificate: Some(certificate),
+            is_removed: false,
             joins: Arc::new(Semaphore::new(0)),
         }
     }
 }
 
 /// A peer's connection, which breaks when the node stops.
-type PeerIo = Breakable<TlsStream<TcpStream>>;
+type PeerIo = Breakable<TlsStream<TcpStream>, Origin>;
 
-/// Absent when there are too many joiners already.
+/// All but peers get the limits of joiners. Absent when there are too many of these already.
 fn admit(
     stream: TlsStream<TcpStream>,
+    service: &Service,
     joiners: Arc<Semaphore>,
     stop: CancellationToken,
 ) -> Option<PeerIo> {
-    if stream.get_ref().1.peer_certificates().is_some() {
-        return Some(Breakable::new(stream, stop.cancelled_owned()));
+    let chain = stream.get_ref().1.peer_certificates();
+    let shown = chain.and_then(PeerCertificate::new);
+    let certificate = shown.clone().filter(|shown| service.is_of_peer(shown));
+    let origin = Origin {
+        is_removed: certificate.is_none() && shown.is_some_and(|it| service.is_of_removed(&it)),
+        certificate,
+        joins: Arc::new(Semaphore::new(JOINS_MAX)),
+    };
+    if origin.certificate.is_some() {
+        return Some(Breakable::new(stream, origin, stop.cancelled_owned()));
     }
     let permit = joiners.try_acquire_owned().ok()?;
-    Some(Breakable::new(stream, async move {
+    Some(Breakable::new(stream, origin, async move {
         let _permit = permit;
         let _ = tokio::time::timeout(JOINER_LIFETIME, stop.cancelled()).await;
     }))
@@ -88,11 +100,7 @@ impl Connected for PeerIo {
     type ConnectInfo = Origin;
 
     fn connect_info(&self) -> Origin {
-        let chain = self.get_ref().get_ref().1.peer_certificates();
-        Origin {
-            certificate: chain.and_then(PeerCertificate::new),
-            joins: Arc::new(Semaphore::new(JOINS_MAX)),
-        }
+        self.info.clone()
     }
 }
 
@@ -128,6 +136,9 @@ impl tower::Service<http::Request<Body>> for PeerAcceptor {
         };
         if origin.certificate.is_some() {
             return self.members.call(request);
+        }
+        if origin.is_removed {
+            return refuse(PeerRefusal::removed());
         }
         if !OPEN_CALLS.contains(&request.uri().path()) {
             return refuse(Status::unauthenticated("a client certificate is required"));
@@ -215,7 +226,7 @@ async fn accept(
             };
             match tokio::time::timeout(HANDSHAKE_TIMEOUT, handshake).await {
                 Ok(Ok(stream)) => {
-                    if let Some(io) = admit(stream, joiners, stop) {
+                    if let Some(io) = admit(stream, &service, joiners, stop) {
                         // The server may be stopping.
                         let _ = connections.send(Ok(io)).await;
                     }

@@ -22,7 +22,7 @@ use crate::store::{RaftSnapshot, Receiver};
 use crate::tls::{PeerCertificate, cluster_in, peer_name};
 use crate::types::{TypeConfig, Vote};
 use crate::wire::{ballot_of, proto, required_vote};
-use crate::{artifacts, requests, superseded};
+use crate::{artifacts, recoveries, requests};
 
 type Reply<T> = Result<Response<T>, Status>;
 type Replies<T> = Pin<Box<dyn Stream<Item = Result<T, Status>> + Send>>;
@@ -48,6 +48,20 @@ impl Service {
                 .members()
                 .any(|member| member.address.to_canonical() == address)
         })
+    }
+
+    /// Whether the holder of a certificate gets as far as the check of each call.
+    pub fn is_of_peer(&self, certificate: &PeerCertificate) -> bool {
+        self.parts.credentials.trust.accepts(certificate)
+    }
+
+    /// A node with a certificate of a former CA has joined before the rotation, which this node has applied. So if it
+    /// is no member, it was removed. Its id does not count, because that would tell the revision to a stolen disk.
+    pub fn is_of_removed(&self, certificate: &PeerCertificate) -> bool {
+        let node = &self.parts.node;
+        let is_named = |member: &NodeId| certificate.is_for(node.cluster_id, member.0);
+        !node.members().iter().any(is_named)
+            && self.parts.credentials.trust.is_of_former_ca(certificate)
     }
 
     /// Notes a connection that is meant for a node of another cluster, by the TLS server name that it asks for.
@@ -230,7 +244,7 @@ impl proto::peer_server::Peer for Service {
     ) -> Reply<proto::RecoveryProof> {
         let cluster = request.get_ref().cluster.parse();
         let cluster = cluster.map_err(|_| Status::invalid_argument("not the id of a cluster"))?;
-        let proof = superseded::proof_for(&self.parts.node, cluster).await;
+        let proof = recoveries::proof_for(&self.parts.node, &self.parts.credentials, cluster).await;
         proof
             .map(Response::new)
             .ok_or_else(|| Status::not_found("this node has not taken over from that cluster"))

@@ -33,6 +33,7 @@ use crate::lease_promises::LeasePromises;
 use crate::membership::{self, Membership};
 use crate::node::{self, Health, HealthState, Minority, Node, PeerStatus, View};
 use crate::options::Options;
+use crate::outage::Outages;
 use crate::peer::{Links, Network, Target};
 use crate::peer_server::{self, Service};
 use crate::proposals::Proposals;
@@ -115,7 +116,11 @@ pub async fn assemble(
 
     let files = outside.as_ref().map(|(files, _)| *files);
     let secrets = Secrets::new(Arc::clone(&memory), sealers, files);
-    let trust = PeerTrust::new(&ca_pem, has_members_key(&memory, &identity))?;
+    let trust = PeerTrust::new(
+        identity.cluster_id,
+        &ca_pem,
+        has_members_key(&memory, &identity),
+    )?;
     let names = options.names(identity.cluster_id, identity.node_id);
     let now = memory.now();
     let own = credentials::at_start(&secrets, &names, key, certificate_pem, ca_pem, files, now)?;
@@ -187,8 +192,9 @@ pub async fn assemble(
     let reads = Reads::start(&node);
     let leadership = Leadership::new(&node);
     let health = HealthMonitor::new(&node, &rollback);
-    let drain = Drain::new(&node, &leadership, &health.paths);
     let artifacts = Artifacts::new(&node, blobs, uploads);
+    let outages = Outages::new(&node, &health.paths, &artifacts);
+    let drain = Drain::new(&node, &leadership, &health.paths, &outages);
     let promises = LeasePromises::new(&node, resumes);
     let fork_guard = ForkGuard::new(&node, &drain, applied);
     let pulse = Heartbeats::new(StatusSources {
@@ -199,6 +205,7 @@ pub async fn assemble(
         health: Arc::clone(&health),
         rollback: Arc::clone(&rollback),
         fork_guard: Arc::clone(&fork_guard),
+        trust: credentials.trust.clone(),
     });
     let cluster = Cluster {
         parts: Arc::new(Parts {
@@ -212,6 +219,7 @@ pub async fn assemble(
             reads,
             leadership,
             drain,
+            outages,
             secrets,
             credentials,
             artifacts,

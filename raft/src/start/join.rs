@@ -4,13 +4,13 @@ use std::time::Duration;
 
 use tonic::Status;
 
-use crate::Error;
 use crate::identity::{Files, Identity};
 use crate::options::Options;
 use crate::peer::join_channel;
 use crate::tls::{self, NodeKey, Request, Sealer, Sealers, Token};
 use crate::wire::proto;
 use crate::wire::proto::peer_client::PeerClient;
+use crate::{Error, recoveries};
 
 /// What a node knows when it has joined.
 pub struct Admission {
@@ -75,7 +75,7 @@ async fn ask(
     token: &Token,
     request: proto::JoinRequest,
 ) -> Result<proto::JoinReply, Error> {
-    let channel = join_channel(peer, tls::join_client(vec![token.pin])?).await?;
+    let channel = join_channel(peer, tls::join_client(token.pin)?).await?;
     let call = PeerClient::new(channel);
     let mut call = call.max_decoding_message_size(16 << 20);
     let reply = tokio::time::timeout(Duration::from_secs(15), call.join(request)).await;
@@ -114,6 +114,9 @@ fn settle(files: &Files, token: &Token, reply: proto::JoinReply) -> Result<Admis
     files.set_sealers(&Sealers::of(reply.keyring_generation, Sealer::new(key)))?;
     files.set_ca_pem(&reply.ca_pem)?;
     files.set_node_certificate(&reply.certificate_pem)?;
+    for recovery in &reply.recoveries {
+        recoveries::store(files, recovery)?;
+    }
     files.set_identity(&identity)?;
     let members = reply.members.into_iter();
     Ok(Admission {

@@ -26,16 +26,16 @@ pub mod digests {
     pub use crate::digests::{Verdict, judge};
 }
 pub mod disk_room {
-    pub use crate::disk::room::{
-        ENOUGH, Octets, Room, SPARED_MIN, check_for_artifact, check_for_start, mebibytes, octets,
-        spared,
-    };
+    pub use muster_common::reserve::{DiskSpace, RESERVE_MIN, reserve_of};
+
+    pub use crate::disk::room::{ENOUGH, Room, check_for_artifact, check_for_start, mebibytes};
 }
 pub mod disk_stall {
     pub use crate::disk::stall::Pending;
 }
 pub mod drain {
-    pub use crate::drain::may_stop;
+    pub use crate::drain::is_unneeded;
+    pub use crate::outage::can_write;
 }
 pub mod fork {
     pub use crate::fork::{LossDetector, contradicts};

@@ -22,7 +22,7 @@ use rustls::sign::{CertifiedKey, SigningKey};
 use sha2::{Digest, Sha256 as Hasher};
 use uuid::Uuid;
 
-use super::parse_pem;
+use super::{KeySuccession, ca_succession, parse_pem};
 use crate::Error;
 
 /// Seals secrets that are replicated, under a key that only members hold.
@@ -106,11 +106,19 @@ pub fn is_peer_name(name: &str) -> bool {
     name.to_ascii_lowercase().ends_with(".muster.internal")
 }
 
-/// The cluster in a name that [`peer_name`] made, wherever it stands in `text`.
-pub fn cluster_in(text: &str) -> Option<Uuid> {
+/// The cluster and the node in a name that [`peer_name`] made, wherever it stands in `text`.
+pub fn peer_in(text: &str) -> Option<(Uuid, u64)> {
     let words = text.split(|c: char| !(c.is_ascii_alphanumeric() || c == '.' || c == '-'));
     let mut names = words.filter_map(|word| word.strip_suffix(".muster.internal"));
-    names.find_map(|name| name.split_once('.')?.1.parse().ok())
+    names.find_map(|name| {
+        let (node, cluster) = name.strip_prefix('n')?.split_once('.')?;
+        cluster.parse().ok().zip(node.parse().ok())
+    })
+}
+
+/// Only the cluster.
+pub fn cluster_in(text: &str) -> Option<Uuid> {
+    peer_in(text).map(|(cluster, _)| cluster)
 }
 
 /// A name in every node's certificate, for joiners, which do not know the nodes' own names.
@@ -146,6 +154,7 @@ fn key_hash(key: &impl PublicKeyData) -> Sha256 {
 pub struct Authority {
     issuer: Issuer<'static, KeyPair>,
     pem: String,
+    succession: KeySuccession,
 }
 
 impl Authority {
@@ -154,12 +163,13 @@ impl Authority {
         Self::named(format!("Muster cluster {cluster}"))
     }
 
-    /// Makes one that is to replace another. Clients trust both for a while, so its name differs.
-    pub fn generate_successor(cluster: Uuid) -> Result<Self, Error> {
-        Self::named(format!(
-            "Muster cluster {cluster} {:08x}",
-            rand::random::<u32>()
-        ))
+    /// Makes one that is to replace this one, and signs its key. Clients trust both for a while, so its name differs.
+    pub fn generate_successor(&self, cluster: Uuid) -> Result<Self, Error> {
+        let name = format!("Muster cluster {cluster} {:08x}", rand::random::<u32>());
+        let next = Self::named(name)?;
+        let (old, new) = (self.issuer.key(), next.issuer.key());
+        let succession = ca_succession::extend(&self.succession, cluster, old, new)?;
+        Ok(Self { succession, ..next })
     }
 
     fn named(name: String) -> Result<Self, Error> {
@@ -177,12 +187,14 @@ impl Authority {
         Ok(Self {
             pem: certificate.pem(),
             issuer: Issuer::new(params, key),
+            succession: KeySuccession::default(),
         })
     }
 
     /// Opens the authority of a cluster, whose sealed key is replicated.
     pub fn open(cluster: &state::ClusterIdentity, sealer: &Sealer) -> Result<Self, Error> {
-        Self::of(&cluster.ca_pem, Self::open_key(cluster, sealer)?)
+        let key = Self::open_key(cluster, sealer)?;
+        Self::of(&cluster.ca_pem, key, &cluster.ca_succession)
     }
 
     /// Decrypts only its key.
@@ -198,18 +210,16 @@ impl Authority {
         let Some(next) = &cluster.next_ca else {
             return Ok(None);
         };
-        Self::of(
-            &next.pem,
-            sealer.open(&next.key_sealed, &purpose(cluster.id))?,
-        )
-        .map(Some)
+        let key = sealer.open(&next.key_sealed, &purpose(cluster.id))?;
+        Self::of(&next.pem, key, &next.succession).map(Some)
     }
 
-    fn of(pem: &str, key: Vec<u8>) -> Result<Self, Error> {
+    fn of(pem: &str, key: Vec<u8>, succession: &str) -> Result<Self, Error> {
         let key =
             String::from_utf8(key).map_err(|_| Error::Corrupt("the CA key is not text".into()))?;
         let key = KeyPair::from_pem(&key).map_err(bad)?;
         Ok(Self {
+            succession: KeySuccession::parse(succession, key_hash(&key).0)?,
             issuer: Issuer::from_ca_cert_pem(pem, key).map_err(bad)?,
             pem: pem.to_owned(),
         })
@@ -218,6 +228,11 @@ impl Authority {
     /// Its certificate, PEM.
     pub fn pem(&self) -> &str {
         &self.pem
+    }
+
+    /// How its key follows from those of the former CAs.
+    pub fn succession(&self) -> &KeySuccession {
+        &self.succession
     }
 
     /// Its private key, sealed for replication.

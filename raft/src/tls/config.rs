@@ -1,6 +1,6 @@
 //! rustls configurations.
 
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 pub use muster_common::tls::crypto;
@@ -15,8 +15,8 @@ use rustls::{ClientConfig, RootCertStore, ServerConfig};
 use sha2::{Digest, Sha256};
 use tokio_util::sync::CancellationToken;
 
-use super::PeerTrust;
 use super::holder::{CertificateHolder, ToPeers};
+use super::{PeerCertificate, PeerTrust};
 use crate::Error;
 
 pub fn bad(error: impl std::fmt::Display) -> Error {
@@ -100,9 +100,38 @@ pub fn api_server(shown: impl ResolvesServerCert + 'static) -> Result<ServerConf
     Ok(config)
 }
 
-/// The joiner's first call: trusts any node under an authority with one of these hashes.
-pub fn join_client(pins: Vec<[u8; 32]>) -> Result<ClientConfig, Error> {
-    let verifier = Verifier(PinVerifier(pins));
+/// The joiner's first call: trusts any node under an authority with this hash.
+pub fn join_client(pin: [u8; 32]) -> Result<ClientConfig, Error> {
+    anonymous_client(PinVerifier(pin))
+}
+
+/// The certificate that a server has shown, whoever has issued it.
+#[derive(Clone, Debug, Default)]
+pub struct ShownCertificate(Arc<OnceLock<PeerCertificate>>);
+
+impl ShownCertificate {
+    /// Once the connection stands, the server has proved that it has the key.
+    pub fn get(&self) -> Option<&PeerCertificate> {
+        self.0.get()
+    }
+}
+
+impl Trust for ShownCertificate {
+    /// Allows one handshake, so that no answer can come from a server with another certificate.
+    fn check(&self, chain: ServerChain<'_>) -> Result<(), rustls::Error> {
+        let shown = PeerCertificate::with_issuers(chain.own, chain.issuers);
+        let noted = shown.and_then(|shown| self.0.set(shown).ok());
+        noted.ok_or(rustls::CertificateError::ApplicationVerificationFailure.into())
+    }
+}
+
+/// For one connection that asks for a proof of recovery. The caller must judge the certificate.
+pub fn proof_client(shown: &ShownCertificate) -> Result<ClientConfig, Error> {
+    anonymous_client(shown.clone())
+}
+
+fn anonymous_client(trust: impl Trust + 'static) -> Result<ClientConfig, Error> {
+    let verifier = Verifier(trust);
     let mut config = ClientConfig::builder_with_details(provider(), Arc::new(NoClock))
         .with_protocol_versions(&[&TLS13])
         .map_err(bad)?
@@ -115,13 +144,12 @@ pub fn join_client(pins: Vec<[u8; 32]>) -> Result<ClientConfig, Error> {
 
 /// Takes the authority from the presented chain, if it is the pinned one, and verifies under it.
 #[derive(Debug)]
-struct PinVerifier(Vec<[u8; 32]>);
+struct PinVerifier([u8; 32]);
 
 impl Trust for PinVerifier {
     fn check(&self, chain: ServerChain<'_>) -> Result<(), rustls::Error> {
         let ServerChain { issuers, now, .. } = chain;
-        let is_pinned =
-            |issuer: &&CertificateDer<'_>| self.0.contains(&Sha256::digest(issuer).into());
+        let is_pinned = |issuer: &&CertificateDer<'_>| Sha256::digest(issuer)[..] == self.0;
         let authority = issuers.iter().find(is_pinned).ok_or_else(|| {
             rustls::Error::General(
                 "the node that answered does not belong to the cluster of the join token".into(),

@@ -23,6 +23,7 @@ pub struct Credential {
     /// Of the authority.
     pub ca_pem: String,
     pub succession: KeySuccession,
+    pub ca_succession: KeySuccession,
 }
 
 /// The node's certificate, as all its new connections show it.
@@ -31,7 +32,7 @@ pub struct CertificateHolder(RwLock<Shown>);
 
 #[derive(Clone, Debug)]
 struct Shown {
-    /// The chain has the authority's certificate, which joiners look for, and the key succession.
+    /// The chain has the authority's certificate, which joiners look for, and both successions.
     to_peers: Arc<CertifiedKey>,
     to_clients: Arc<CertifiedKey>,
     /// Cancelled when another key takes the place of this one.
@@ -85,6 +86,7 @@ fn shown(credential: &Credential) -> Result<Shown, Error> {
     let chain = vec![certificate, parse_pem(&credential.ca_pem)?];
     let mut longer = chain.clone();
     longer.extend(credential.succession.certificates().iter().cloned());
+    longer.extend(credential.ca_succession.certificates().iter().cloned());
     let pem = credential.key.pem();
     let certified = |chain: Vec<CertificateDer<'static>>| {
         let key = PrivateKeyDer::from_pem_slice(pem.as_bytes()).map_err(bad)?;

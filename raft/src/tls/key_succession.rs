@@ -8,7 +8,7 @@
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use rcgen::{CertificateParams, DnType, ExtendedKeyUsagePurpose, Issuer};
+use rcgen::{CertificateParams, DnType, ExtendedKeyUsagePurpose, Issuer, KeyPair};
 use rustls::RootCertStore;
 use rustls::client::{verify_server_cert_signed_by_trust_anchor, verify_server_name};
 use rustls::pki_types::{CertificateDer, ServerName};
@@ -20,7 +20,7 @@ use super::crypto;
 use crate::Error;
 
 /// Earlier keys that are shown. A node that expects an older one has to join again.
-pub const KEPT: usize = 8;
+pub const KEPT: usize = 32;
 
 /// One certificate for each key, the present one first; each is signed by the key of the next, the
 /// last by its own.
@@ -50,15 +50,26 @@ impl KeySuccession {
 
     /// The succession with a new key. `name` is the name by which peers know the node.
     pub fn extend(&self, name: &str, old: &NodeKey, new: &NodeKey) -> Result<Self, Error> {
-        let mut params = CertificateParams::new([name.to_owned()]).map_err(bad)?;
+        self.extend_with_pairs(name, None, &old.0, &new.0)
+    }
+
+    pub(super) fn extend_with_pairs(
+        &self,
+        name: &str,
+        alias: Option<String>,
+        old: &KeyPair,
+        new: &KeyPair,
+    ) -> Result<Self, Error> {
+        let names = Vec::from_iter([name.to_owned()].into_iter().chain(alias));
+        let mut params = CertificateParams::new(names).map_err(bad)?;
         params.distinguished_name.push(DnType::CommonName, name);
         params.extended_key_usages = vec![ExtendedKeyUsagePurpose::ServerAuth];
         set_end(&mut params, END);
-        let old_key = Issuer::from_params(&params, &old.0);
-        let link = params.signed_by(&new.0, &old_key).map_err(bad)?;
+        let old_key = Issuer::from_params(&params, old);
+        let link = params.signed_by(new, &old_key).map_err(bad)?;
         let mut line = vec![link.der().clone()];
         if self.0.is_empty() {
-            line.push(params.self_signed(&old.0).map_err(bad)?.der().clone());
+            line.push(params.self_signed(old).map_err(bad)?.der().clone());
         }
         line.extend(self.0.iter().cloned());
         line.truncate(KEPT + 1);
@@ -68,6 +79,11 @@ impl KeySuccession {
     /// The certificates to be shown.
     pub fn certificates(&self) -> &[CertificateDer<'static>] {
         &self.0
+    }
+
+    /// The hashes of the keys before the present one.
+    pub fn former_keys(&self) -> Vec<[u8; 32]> {
+        self.0.iter().skip(1).filter_map(key_hash).collect()
     }
 }
 
@@ -84,35 +100,35 @@ pub fn leads(
     present: [u8; 32],
     expected: [u8; 32],
 ) -> bool {
-    let mut key = present;
-    for pair in line.windows(2).take(KEPT) {
-        let [link, signer] = pair else {
-            return false;
-        };
-        if key_hash(link) != Some(key) || !is_signed(link, signer, name) {
-            return false;
-        }
-        match key_hash(signer) {
-            Some(earlier) if earlier == expected => return true,
-            Some(earlier) => key = earlier,
-            None => return false,
-        }
-    }
-    false
+    let is_expected = |link: &CertificateDer<'_>| key_hash(link) == Some(expected);
+    let Some(steps) = line.iter().skip(1).take(KEPT).position(is_expected) else {
+        return false;
+    };
+    let links = line.iter().zip(line.iter().skip(1)).take(steps + 1);
+    // The known end comes first, so a stranger's line costs one check of a signature.
+    let mut links = links.rev();
+    line.first().and_then(key_hash) == Some(present)
+        && links.all(|(link, signer)| is_signed(link, signer, name))
 }
 
+/// Whether a certificate is for this name, and is signed with the key of `signer`.
 pub fn is_signed(
     link: &CertificateDer<'_>,
     signer: &CertificateDer<'_>,
     name: &ServerName<'_>,
 ) -> bool {
-    let Ok(parsed) = ParsedCertificate::try_from(link) else {
+    ParsedCertificate::try_from(link).is_ok_and(|parsed| verify_server_name(&parsed, name).is_ok())
+        && is_issued(link, signer)
+}
+
+/// The same for any name.
+pub fn is_issued(certificate: &CertificateDer<'_>, signer: &CertificateDer<'_>) -> bool {
+    let Ok(parsed) = ParsedCertificate::try_from(certificate) else {
         return false;
     };
     let mut signers = RootCertStore::empty();
     let algorithms = crypto().signature_verification_algorithms.all;
     signers.add(signer.clone().into_owned()).is_ok()
-        && verify_server_name(&parsed, name).is_ok()
         && verify_server_cert_signed_by_trust_anchor(
             &parsed,
             &signers,

@@ -2,6 +2,7 @@
 //! call, which trusts by the hash in its token.
 
 pub(crate) mod authority;
+mod ca_succession;
 mod config;
 mod holder;
 pub(crate) mod key_succession;
@@ -12,9 +13,12 @@ pub(crate) mod token;
 
 pub use authority::{
     ANY_PEER, Authority, Certificate, LIFE, Names, NodeKey, Request, Sealer, cluster_in,
-    is_peer_name, peer_name,
+    is_peer_name, peer_in, peer_name,
 };
-pub use config::{Dialler, api_server, crypto, join_client, peer_client, peer_server};
+pub use config::{
+    Dialler, ShownCertificate, api_server, crypto, join_client, peer_client, peer_server,
+    proof_client,
+};
 pub use holder::{CertificateHolder, Credential};
 pub use key_succession::KeySuccession;
 pub use peer_trust::PeerTrust;
@@ -37,20 +41,12 @@ pub fn pin(ca_pem: &str) -> Result<[u8; 32], Error> {
     Ok(Sha256::digest(parse_pem(ca_pem)?).into())
 }
 
-/// The same for all authorities in `ca_pem`.
-pub fn pins(ca_pem: &str) -> Vec<[u8; 32]> {
-    let certificates = CertificateDer::pem_slice_iter(ca_pem.as_bytes()).flatten();
-    certificates
-        .map(|certificate| Sha256::digest(certificate).into())
-        .collect()
-}
-
 fn parse_pem(pem: &str) -> Result<CertificateDer<'static>, Error> {
     CertificateDer::from_pem_slice(pem.as_bytes())
         .map_err(|error| Error::Corrupt(format!("certificate: {error}")))
 }
 
-/// The certificate that a peer presented, already checked by [`PeerTrust`]. It is read at every call
+/// The certificate that a peer presented, and of which it has the key. It is read at every call
 /// of a connection, so clones share the results.
 #[derive(Clone, Debug)]
 pub struct PeerCertificate(Arc<Presented>);
@@ -59,24 +55,58 @@ pub struct PeerCertificate(Arc<Presented>);
 struct Presented {
     certificate: CertificateDer<'static>,
     key_hash: [u8; 32],
-    /// The succession of its keys, not checked yet.
+    /// The certificate of its CA, not checked yet.
+    issuer: Option<CertificateDer<'static>>,
+    /// The succession of its keys, and then that of its CA, not checked yet.
     succession: Box<[CertificateDer<'static>]>,
     /// The node that it was found to be made for.
     made_for: OnceLock<(Uuid, u64)>,
 }
 
 impl PeerCertificate {
-    /// Takes a chain: the peer's own, the authority's, and its succession.
-    pub fn new(chain: &[CertificateDer<'static>]) -> Option<Self> {
+    /// Takes a chain: the peer's own, the authority's, and the successions.
+    pub fn new(chain: &[CertificateDer<'_>]) -> Option<Self> {
         let (certificate, others) = chain.split_first()?;
+        Self::with_issuers(certificate, others)
+    }
+
+    fn with_issuers(
+        certificate: &CertificateDer<'_>,
+        others: &[CertificateDer<'_>],
+    ) -> Option<Self> {
+        let mut others = others.iter().map(|other| other.clone().into_owned());
         let parsed = ParsedCertificate::try_from(certificate).ok()?;
         let key_hash = Sha256::digest(parsed.subject_public_key_info()).into();
         Some(Self(Arc::new(Presented {
-            certificate: certificate.clone(),
+            certificate: certificate.clone().into_owned(),
             key_hash,
-            succession: others.get(1..).unwrap_or_default().into(),
+            issuer: others.next(),
+            succession: others.collect(),
             made_for: OnceLock::new(),
         })))
+    }
+
+    /// The hash of its public key.
+    pub fn key_hash(&self) -> [u8; 32] {
+        self.0.key_hash
+    }
+
+    /// Whether the CA that it shows has issued it, and has a key that `is_wanted`.
+    fn has_issuer(&self, is_wanted: impl FnOnce([u8; 32]) -> bool) -> bool {
+        self.0.issuer.as_ref().is_some_and(|issuer| {
+            key_succession::key_hash(issuer).is_some_and(is_wanted)
+                && key_succession::is_issued(&self.0.certificate, issuer)
+        })
+    }
+
+    /// Whether its CA has replaced one with such a key, in one rotation or in several.
+    fn has_issuer_after(&self, earlier_keys: &[[u8; 32]], rotated_by: Option<Uuid>) -> bool {
+        self.has_issuer(|present| {
+            let mut keys = earlier_keys.iter();
+            keys.any(|earlier| {
+                ca_succession::follows(&self.0.succession, rotated_by, present, *earlier)
+            })
+        })
     }
 
     /// Whether it was made for this node of this cluster.

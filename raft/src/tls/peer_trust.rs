@@ -1,6 +1,7 @@
-//! Which certificates a node accepts from its peers: those of the cluster's CAs, and those with the key of a member.
+//! Which certificates a node accepts from its peers: those of the cluster's CAs or of their successors, and those with the
+//! key of a member.
 //!
-//! The second kind keeps members together through a rotation of the CA, however long one of them was away (ADR 49).
+//! So members stay together through a rotation of the CA, however long one of them was away (ADR 49 and 51).
 
 use std::fmt;
 use std::sync::Arc;
@@ -15,29 +16,39 @@ use rustls::pki_types::{CertificateDer, UnixTime};
 use rustls::server::danger::{ClientCertVerified, ClientCertVerifier};
 use rustls::server::{ParsedCertificate, WebPkiClientVerifier};
 use rustls::{DigitallySignedStruct, DistinguishedName, RootCertStore, SignatureScheme};
+use uuid::Uuid;
 
-use super::PeerCertificate;
 use super::config::{any_time, bad};
+use super::key_succession::key_hash;
+use super::{KeySuccession, PeerCertificate};
 use crate::Error;
 
 /// The CAs that are trusted at a moment.
 struct Authorities {
     pem: String,
+    /// The hashes of their keys.
+    keys: Vec<[u8; 32]>,
+    /// The same for the CAs that they have replaced.
+    former_keys: Vec<[u8; 32]>,
     roots: Arc<RootCertStore>,
     clients: Arc<dyn ClientCertVerifier>,
 }
 
 impl Authorities {
-    fn new(pem: &str) -> Result<Arc<Self>, Error> {
-        let mut roots = RootCertStore::empty();
+    fn new(pem: &str, former_keys: Vec<[u8; 32]>) -> Result<Arc<Self>, Error> {
+        let (mut roots, mut keys) = (RootCertStore::empty(), Vec::new());
         for certificate in CertificateDer::pem_slice_iter(pem.as_bytes()) {
-            roots.add(certificate.map_err(bad)?).map_err(bad)?;
+            let certificate = certificate.map_err(bad)?;
+            keys.extend(key_hash(&certificate));
+            roots.add(certificate).map_err(bad)?;
         }
         let roots = Arc::new(roots);
         let clients =
             WebPkiClientVerifier::builder_with_provider(Arc::clone(&roots), crypto().into());
         Ok(Arc::new(Self {
             pem: pem.to_owned(),
+            keys,
+            former_keys,
             clients: clients.build().map_err(bad)?,
             roots,
         }))
@@ -47,6 +58,7 @@ impl Authorities {
 /// Checks the certificates of peers. Clones share the CAs.
 #[derive(Clone)]
 pub struct PeerTrust {
+    cluster: Uuid,
     authorities: Arc<RwLock<Arc<Authorities>>>,
     is_of_member: Arc<dyn Fn(&PeerCertificate) -> bool + Send + Sync>,
 }
@@ -54,11 +66,13 @@ pub struct PeerTrust {
 impl PeerTrust {
     /// Trusts the CAs in `pem`, and the certificates that have the recorded key of the member that they name.
     pub fn new(
+        cluster: Uuid,
         pem: &str,
         is_of_member: impl Fn(&PeerCertificate) -> bool + Send + Sync + 'static,
     ) -> Result<Self, Error> {
         Ok(Self {
-            authorities: Arc::new(RwLock::new(Authorities::new(pem)?)),
+            cluster,
+            authorities: Arc::new(RwLock::new(Authorities::new(pem, Vec::new())?)),
             is_of_member: Arc::new(is_of_member),
         })
     }
@@ -68,37 +82,34 @@ impl PeerTrust {
         self.authorities().pem.clone()
     }
 
-    /// Trusts other CAs from now on.
-    pub fn set(&self, pem: &str) -> Result<(), Error> {
-        *self.authorities.write() = Authorities::new(pem)?;
+    /// Trusts other CAs from now on. `succession` is that of the first one.
+    pub fn set(&self, pem: &str, succession: &str) -> Result<(), Error> {
+        let present = key_hash(&super::parse_pem(pem)?).unwrap_or_default();
+        let former_keys = KeySuccession::parse(succession, present)?.former_keys();
+        *self.authorities.write() = Authorities::new(pem, former_keys)?;
         Ok(())
     }
 
-    /// Whether a CA that is trusted now has issued a certificate.
+    /// Whether a CA that is trusted now has issued a certificate, or one with which this cluster has replaced such a CA.
+    /// The rotations of another cluster do not count: a restore may have gone back behind a CA that was stolen later.
     pub fn has_issued(&self, certificate: &PeerCertificate) -> bool {
-        let clients = &self.authorities().clients;
-        clients
-            .verify_client_cert(&certificate.0.certificate, &[], any_time())
-            .is_ok()
+        let Authorities { clients, keys, .. } = &*self.authorities();
+        let verified = clients.verify_client_cert(&certificate.0.certificate, &[], any_time());
+        verified.is_ok() || certificate.has_issuer_after(keys, Some(self.cluster))
+    }
+
+    /// Whether a certificate is that of a peer.
+    pub fn accepts(&self, certificate: &PeerCertificate) -> bool {
+        (self.is_of_member)(certificate) || self.has_issued(certificate)
+    }
+
+    /// Whether a CA has issued it that this node knows to be replaced.
+    pub fn is_of_former_ca(&self, certificate: &PeerCertificate) -> bool {
+        certificate.has_issuer(|key| self.authorities().former_keys.contains(&key))
     }
 
     fn authorities(&self) -> Arc<Authorities> {
         Arc::clone(&self.authorities.read())
-    }
-
-    /// Lifts the refusal of a chain if it is a member's.
-    fn unless_of_member(
-        &self,
-        own: &CertificateDer<'_>,
-        others: &[CertificateDer<'_>],
-        refusal: rustls::Error,
-    ) -> Result<(), rustls::Error> {
-        let chain = std::iter::once(own).chain(others);
-        let chain: Vec<_> = chain.map(|link| link.clone().into_owned()).collect();
-        match PeerCertificate::new(&chain) {
-            Some(presented) if (self.is_of_member)(&presented) => Ok(()),
-            _ => Err(refusal),
-        }
     }
 }
 
@@ -119,7 +130,19 @@ impl Trust for PeerTrust {
             chain.now,
             algorithms().all,
         )
-        .or_else(|refusal| self.unless_of_member(own, issuers, refusal))?;
+        .or_else(|refusal| {
+            let Some(shown) = PeerCertificate::with_issuers(own, issuers) else {
+                return Err(refusal);
+            };
+            if self.accepts(&shown) {
+                return Ok(());
+            }
+            // A cluster that was restored from this one, and has rotated since, is refused for its name.
+            if shown.has_issuer_after(&self.authorities().keys, None) {
+                verify_server_name(&parsed, chain.name)?;
+            }
+            Err(refusal)
+        })?;
         verify_server_name(&parsed, chain.name)
     }
 }
@@ -140,14 +163,19 @@ impl ClientCertVerifier for PeerTrust {
         others: &[CertificateDer<'_>],
         now: UnixTime,
     ) -> Result<ClientCertVerified, rustls::Error> {
-        if let Err(refusal) = self
+        // A removed node has a certificate of a former CA. The listener tells it only that it was removed.
+        let may_connect = |shown| self.accepts(&shown) || self.is_of_former_ca(&shown);
+        let verified = self
             .authorities()
             .clients
-            .verify_client_cert(own, others, now)
-        {
-            self.unless_of_member(own, others, refusal)?;
-        }
-        Ok(ClientCertVerified::assertion())
+            .verify_client_cert(own, others, now);
+        verified.or_else(|refusal| {
+            let shown = PeerCertificate::with_issuers(own, others);
+            let verified = shown
+                .is_some_and(may_connect)
+                .then(ClientCertVerified::assertion);
+            verified.ok_or(refusal)
+        })
     }
 
     fn verify_tls12_signature(

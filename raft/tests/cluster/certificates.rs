@@ -165,6 +165,7 @@ async fn a_key_that_does_not_follow_from_the_members_own_is_refused() {
         key,
         ca_pem: node.ca_pem(),
         succession: KeySuccession::default(),
+        ca_succession: KeySuccession::default(),
     };
     show(node, &forged);
     let refusal = refused_for(node, leader, "does not have the member's key").await;

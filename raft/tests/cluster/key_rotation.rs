@@ -2,9 +2,10 @@
 
 use std::fs;
 
-use muster_raft::test_support::{Credential, KeySuccession, NodeKey, proto};
+use muster_raft::test_support::{Authority, Credential, KeySuccession, NodeKey, REMOVED, proto};
 use muster_raft::{Cluster, Error, Purpose, Start, restore};
 use muster_storage::model::Sha256;
+use uuid::Uuid;
 
 use crate::common::{Three, has, options, until, write};
 
@@ -19,6 +20,19 @@ async fn rotate(node: &Cluster) {
     for _ in 0..2 {
         let finished = node.finish_ca_rotation(next, node.actor().into()).await;
         finished.unwrap();
+    }
+}
+
+/// A credential of this CA for the node with the highest id.
+fn of_unknown_node(cluster: &Cluster, authority: &Authority) -> Credential {
+    let (node, key) = (&cluster.parts().node, NodeKey::generate().unwrap());
+    let names = node.options.names(node.cluster_id, u64::MAX);
+    Credential {
+        certificate: authority.sign(&names, &key.0, cluster.now()).unwrap(),
+        key,
+        ca_pem: authority.pem().to_owned(),
+        succession: KeySuccession::default(),
+        ca_succession: authority.succession().clone(),
     }
 }
 
@@ -84,15 +98,9 @@ async fn nodes_join_during_and_after_a_rotation_and_replay_the_old_keys() {
 async fn the_old_ca_admits_an_unknown_id_only_until_the_last_step() {
     let three = Three::start().await;
     let [thief, victim] = [&three.nodes[1], &three.nodes[0]];
-    let (node, key) = (&thief.parts().node, NodeKey::generate().unwrap());
+    let node = &thief.parts().node;
     let authority = thief.parts().secrets.authority(node.id).unwrap().unwrap();
-    let names = node.options.names(node.cluster_id, u64::MAX);
-    let forged = Credential {
-        certificate: authority.sign(&names, &key.0, thief.now()).unwrap(),
-        key,
-        ca_pem: thief.ca_pem(),
-        succession: KeySuccession::default(),
-    };
+    let forged = of_unknown_node(thief, &authority);
     let mut peer = thief.dial_as(u64::MAX, &forged, victim.node_id()).unwrap();
     // An empty request is no valid one, but only a caller that is let in is told so.
     let mut answer = async || {
@@ -108,6 +116,40 @@ async fn the_old_ca_admits_an_unknown_id_only_until_the_last_step() {
     assert_eq!(answer().await, tonic::Code::FailedPrecondition);
     let keyring = peer.get_key(proto::GetKeyRequest {}).await.unwrap_err();
     assert_eq!(keyring.code(), tonic::Code::FailedPrecondition);
+
+    // A new connection hears one thing, whatever it asks.
+    let mut peer = thief.dial_as(u64::MAX, &forged, victim.node_id()).unwrap();
+    let vote = peer.vote(proto::VoteRequest::default()).await.unwrap_err();
+    let keyring = peer.get_key(proto::GetKeyRequest {}).await.unwrap_err();
+    assert_eq!([vote.message(), keyring.message()], [REMOVED; 2]);
+
+    // Neither a CA that follows from the old one, nor a foreign one, passes the handshake.
+    let own_successor = authority.generate_successor(node.cluster_id).unwrap();
+    for authority in [own_successor, Authority::generate(node.cluster_id).unwrap()] {
+        let forged = of_unknown_node(thief, &authority);
+        let mut peer = thief.dial_as(u64::MAX, &forged, victim.node_id()).unwrap();
+        let refused = peer.vote(proto::VoteRequest::default()).await.unwrap_err();
+        assert!(std::error::Error::source(&refused).is_some(), "{refused:?}");
+    }
+    three.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn only_the_rotations_of_this_cluster_make_a_later_ca_trusted() {
+    let three = Three::start().await;
+    let [caller, asked] = [&three.nodes[1], &three.nodes[0]];
+    let node = &caller.parts().node;
+    let present = caller.parts().secrets.authority(node.id).unwrap().unwrap();
+    // The second stands for the cluster from whose backup this one was restored.
+    for (rotated_by, is_let_in) in [(node.cluster_id, true), (Uuid::new_v4(), false)] {
+        let later = present.generate_successor(rotated_by).unwrap();
+        let credential = of_unknown_node(caller, &later);
+        let mut peer = caller
+            .dial_as(u64::MAX, &credential, asked.node_id())
+            .unwrap();
+        let answer = peer.vote(proto::VoteRequest::default()).await.unwrap_err();
+        assert_eq!(answer.code() == tonic::Code::InvalidArgument, is_let_in);
+    }
     three.stop().await;
 }
 

@@ -16,6 +16,7 @@ mod directory;
 mod diverged;
 mod drain;
 mod failing_disk;
+mod histories;
 mod key_rotation;
 mod leases;
 mod membership;

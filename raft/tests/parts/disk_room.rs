@@ -4,8 +4,8 @@ use std::{fs, io};
 
 use futures::FutureExt;
 use muster_raft::test_support::internals::disk_room::{
-    ENOUGH, Octets, Room, SPARED_MIN, check_for_artifact, check_for_start, mebibytes, octets,
-    spared,
+    DiskSpace, ENOUGH, RESERVE_MIN, Room, check_for_artifact, check_for_start, mebibytes,
+    reserve_of,
 };
 
 #[test]
@@ -54,11 +54,11 @@ async fn who_waits_goes_on_with_room_and_is_told_when_there_will_be_none() {
 fn artifacts_leave_more_to_the_log_than_it_needs_to_go_on() {
     // Size of the disk in MiB, and what is spared of it.
     for (all, expected) in [(0, 96), (192, 96), (768, 192), (1024, 256), (1 << 30, 256)] {
-        assert_eq!(mebibytes(spared(all << 20)), expected, "{all}");
+        assert_eq!(mebibytes(reserve_of(all << 20)), expected, "{all}");
     }
-    const { assert!(SPARED_MIN > ENOUGH) };
+    const { assert!(RESERVE_MIN > ENOUGH) };
     let dir = tempfile::tempdir().unwrap();
-    let Octets { left, .. } = octets(dir.path()).unwrap();
+    let DiskSpace { left, .. } = DiskSpace::of(dir.path()).unwrap();
     let refused = check_for_artifact(dir.path(), left).unwrap_err();
     assert_eq!(refused.kind(), io::ErrorKind::StorageFull);
     assert!(refused.to_string().contains("make room"), "{refused}");

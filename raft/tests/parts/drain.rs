@@ -1,6 +1,6 @@
 //! Tests of `drain.rs`.
 
-use muster_raft::test_support::internals::drain::may_stop;
+use muster_raft::test_support::internals::drain::{can_write, is_unneeded};
 use muster_raft::test_support::internals::node_view::View;
 
 #[test]
@@ -25,7 +25,7 @@ fn a_node_is_spared_when_the_others_are_a_majority_or_there_is_none_to_lose() {
         };
         let is_live = |id| live.contains(&id);
         assert_eq!(
-            may_stop(&view, node, false, &[], is_live, is_live),
+            is_unneeded(&view, node, false, is_live) || can_write(&view, &[], is_live),
             spared,
             "{voters:?} without {node}, {live:?}"
         );
@@ -38,6 +38,6 @@ fn a_peer_that_is_live_but_not_healthy_does_not_count() {
         voters: vec![[1, 2, 3].into()],
         ..View::default()
     };
-    assert!(!may_stop(&view, 1, true, &[], |_| true, |id| id == 2));
-    assert!(!may_stop(&view, 1, true, &[], |_| true, |_| false));
+    assert!(!is_unneeded(&view, 1, true, |_| true));
+    assert!(!can_write(&view, &[], |id| id == 2));
 }

@@ -18,6 +18,8 @@ fn identity(id: Uuid, keyring: Vec<SealedKey>) -> state::ClusterIdentity {
         keyring_generation: 0,
         next_ca: None,
         first_ca_sha256: None,
+        ca_succession: String::new(),
+        key_change: None,
         ca_key_sealed: Octets::default(),
         keyring,
     }

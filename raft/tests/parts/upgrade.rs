@@ -75,7 +75,7 @@ fn a_version_is_read_as_people_type_it() {
 }
 
 #[test]
-fn a_version_that_cannot_be_next_gets_a_warning() {
+fn a_version_that_cannot_be_next_is_refused() {
     let newest = muster_storage::schema::CURRENT;
     for (versions, schema, to, expected) in [
         (["0.5.0"; 3], 6, "0.6.0", None),
@@ -97,7 +97,9 @@ fn a_version_that_cannot_be_next_gets_a_warning() {
             present: schema,
             ..Schemas::default()
         };
-        let warnings = judge(&cluster(versions), schemas, Some(to.to_owned())).warnings;
+        let upgrade = judge(&cluster(versions), schemas, Some(to.to_owned()));
+        let warnings = upgrade.warnings;
+        assert_eq!(upgrade.not_now, warnings);
         let is_right = match (&warnings[..], expected) {
             ([warning], Some(words)) => warning.contains(words),
             (warnings, expected) => warnings.is_empty() && expected.is_none(),

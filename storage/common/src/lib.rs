@@ -1,6 +1,7 @@
-//! What nodes, clients and the agent all need of files and TLS.
+//! What nodes, clients and the agent all need of files, disks and TLS.
 
 pub mod file;
+pub mod reserve;
 pub mod tls;
 
 /// The innermost cause of an error. The outer ones of network libraries say little.

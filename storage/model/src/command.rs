@@ -9,7 +9,7 @@ mod old_lease;
 mod outcome;
 
 pub use claims::{ClaimCommand, ClaimOrder, RebuildOrder};
-pub use jobs::{Admission, JobCommand, JobOrder, Steering, StepReport};
+pub use jobs::{Admission, JobCommand, JobOrder, ResealedJobSecret, Steering, StepReport};
 pub use keys::KeyCommand;
 pub use lifecycle::LifecycleCommand;
 pub use machines::{Claimant, DiscoveryCommand, MachineRename, PowerCommand};

@@ -154,6 +154,14 @@ features! {
     GuardedMacs = 9,
     /// `machine.has_controller` is false for a power step that Wake-on-LAN cannot do.
     WakeOnlySteps = 9,
+    /// The old CA signs for the new one.
+    CaSuccession = 9,
+    /// The end of a rotation is recorded, and whether a backup has followed.
+    KeyChanges = 9,
+    /// A rotation encrypts the secrets of open jobs again.
+    ResealedJobs = 9,
+    /// Nobody has to confirm that a removed witness is off.
+    UnconfirmedWitness = 9,
 }
 
 impl State {

@@ -233,6 +233,7 @@ fn a_change_of_the_keys_that_was_prepared_before_another_is_refused() {
             generation: site.state.cluster().unwrap().keyring_generation,
             pem: pem.into(),
             key_sealed: Octets::default(),
+            succession: String::new(),
         }
         .into()
     };

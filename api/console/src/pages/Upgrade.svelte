@@ -11,6 +11,7 @@
   import { query } from '../site/query.svelte';
   import { route } from '../site/route.svelte';
   import { session } from '../site/session.svelte';
+  import { capital } from '../site/words';
   import Nodes from './site/Nodes.svelte';
 
   const typed = $derived(route.query.to ?? '');
@@ -36,7 +37,7 @@
       /></label
     >
     <Loaded answer={upgrade}>
-      {#snippet children({ to, left, under_way, not_now, schema, supported_schema, raise_due })}
+      {#snippet children({ to, left, under_way, not_now, schema, supported_schema, raise_due, steps = [] })}
         {@const next = under_way ?? left[0]}
         {#if next}
           <h2>{next} is next</h2>
@@ -70,6 +71,13 @@
             </p>{/if}
         {:else}
           <Notice tone="good" text="All nodes run {to}. Type a newer version to see in which order to upgrade." />
+        {/if}
+        {#if !next && steps.length}
+          <h2>Steps that remain</h2>
+          {#each steps as { command, reason } (command + reason)}
+            <p>{capital(reason)}.</p>
+            <Command text={command} />
+          {/each}
         {/if}
       {/snippet}
     </Loaded>

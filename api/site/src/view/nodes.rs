@@ -51,14 +51,11 @@ pub fn node_status(node: &NodeStatus, leader: Option<NodeId>) -> ClusterNode {
 
 /// The rooms, and whether the site survives the loss of each.
 pub fn rooms(cluster: &Cluster) -> Vec<api::Room> {
-    let shown = |room: muster_raft::Room| {
-        let problem = room.problem();
-        api::Room {
-            name: room.name,
-            nodes: room.nodes,
-            survives_loss: problem.is_none(),
-            problem,
-        }
+    let shown = |room: muster_raft::Room| api::Room {
+        name: room.name,
+        nodes: room.nodes,
+        survives_loss: room.problem.is_none(),
+        problem: room.problem,
     };
     cluster.rooms(None).into_iter().map(shown).collect()
 }

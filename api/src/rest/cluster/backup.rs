@@ -72,16 +72,21 @@ async fn get(
     audit::record(&app, act).await?;
     tracing::info!(actor = access.actor.0, artifacts, "making a backup");
     let (sender, mut pieces) = mpsc::channel(PIECES_MAX);
+    let runtime = tokio::runtime::Handle::current();
     tokio::task::spawn_blocking(move || {
         let _permit = permit;
         let out = BufWriter::with_capacity(PIECE, Pieces(sender.clone()));
-        if let Err(error) = app.cluster.backup(&passphrase, artifacts, out) {
-            tracing::warn!(%error, "a backup was not finished");
-            let problem = Problem::new(Code::Unavailable, error.to_string())
-                .with("kind", Scope::Backups.word());
-            audit::refusal(&app, &access, &problem, &Method::GET, uri.path());
-            // The client may be gone: that may be the error.
-            let _ = sender.blocking_send(Err(error));
+        match app.cluster.backup(&passphrase, artifacts, out) {
+            // The answer ends only afterwards, so that `doctor` knows when the command has returned.
+            Ok(header) => runtime.block_on(app.cluster.note_backup(header.revision)),
+            Err(error) => {
+                tracing::warn!(%error, "a backup was not finished");
+                let problem = Problem::new(Code::Unavailable, error.to_string())
+                    .with("kind", Scope::Backups.word());
+                audit::refusal(&app, &access, &problem, &Method::GET, uri.path());
+                // The client may be gone: that may be the error.
+                let _ = sender.blocking_send(Err(error));
+            }
         }
     });
     // An error before the first byte becomes a normal answer. A later one breaks off the answer.

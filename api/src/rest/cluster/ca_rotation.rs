@@ -4,16 +4,18 @@ use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
 use muster_site::ca_rotation;
+use muster_storage::Feature;
+use muster_storage::model::Sha256;
 use muster_types::cluster::{self as api, CaRotation, CaRotationEnd, Nothing};
 use muster_types::{Code, Problem};
 
-use super::orders;
-use crate::Shared;
+use super::{keyring, orders};
 use crate::access::Access;
 use crate::rest::DONE;
 use crate::rest::handlers::Handlers;
 use crate::rest::request::body::Document;
-use crate::rest::write::AuthenticatedCaller;
+use crate::rest::write::{AuthenticatedCaller, Caller};
+use crate::{App, Shared};
 
 pub fn bind(handlers: &mut Handlers) {
     handlers.on(&api::GET_CA_ROTATION, status);
@@ -50,18 +52,41 @@ async fn finish(
     // A node that is behind would see no rotation, and so no obstacle.
     let caught_up = app.cluster.read_linear(|_| ()).await;
     caught_up.map_err(|error| app.refusal(error))?;
-    let status = ca_rotation::status(&app.cluster, caller.rights()).await;
-    if !force && !status.obstacles.is_empty() {
-        let detail = format!(
-            "both CAs stay trusted, because {}. Run the command again later, or with --force to go on without them",
-            status.obstacles.join("; ")
-        );
-        return Err(Problem::new(Code::Conflict, detail));
+    if !force {
+        check_obstacles(&app, &caller).await?;
     }
     tracing::info!(actor = caller.access.actor.0, "replacing the CA");
+    if let Some(key) = app.cluster.read(|state| key_to_keep(state, ca_sha256)) {
+        keyring::drop_keys_below(&app, caller.clone(), key).await?;
+        // That can take minutes, in which machines boot.
+        if !force {
+            check_obstacles(&app, &caller).await?;
+        }
+    }
     let finished = app.cluster.finish_ca_rotation(ca_sha256, author).await;
     finished.map_err(|error| app.refusal(error))?;
     Ok(DONE)
+}
+
+async fn check_obstacles(app: &App, caller: &Caller) -> Result<(), Problem> {
+    let status = ca_rotation::status(&app.cluster, caller.rights()).await;
+    if status.obstacles.is_empty() {
+        return Ok(());
+    }
+    let detail = format!(
+        "both CAs stay trusted: {}. Run the command again later, or with --force to go on without them",
+        status.obstacles.join(". ")
+    );
+    Err(Problem::new(Code::Conflict, detail))
+}
+
+/// The newest key, if the older ones are to go with the old CA. Before schema 9, a job can hold them.
+fn key_to_keep(state: &muster_storage::State, next_ca: Sha256) -> Option<u32> {
+    let cluster = state.cluster()?;
+    let newest = cluster.keyring.last()?.id;
+    let is_held =
+        !state.supports(Feature::ResealedJobs) && state.job_secrets_below(newest).next().is_some();
+    (cluster.next_ca_sha256() == Some(next_ca) && !is_held).then_some(newest)
 }
 
 async fn cancel(

@@ -5,8 +5,8 @@ use axum::body::Body;
 use axum::extract::State;
 use muster_site::cluster_error::OrProblem as _;
 use muster_site::prepare;
-use muster_storage::access::Target;
-use muster_storage::command::{ClaimCommand, LifecycleCommand, PutMode};
+use muster_site::rotation_obstacles::{Cause, Obstacles};
+use muster_storage::command::{ClaimCommand, JobCommand, LifecycleCommand, PutMode};
 use muster_storage::model::{DeletedMachine, MachineClaim, Object};
 use muster_storage::{Command, Feature, State as Remembered};
 use muster_types::cluster::{self as api, Rotation};
@@ -15,6 +15,7 @@ use muster_types::{Code, Problem};
 use super::orders;
 use crate::rest::handlers::Handlers;
 use crate::rest::request::body::without_wishes;
+use crate::rest::request::extract::Forced;
 use crate::rest::write::{ATTEMPTS, AuthenticatedCaller, Caller, busy, write};
 use crate::{App, Shared};
 
@@ -23,6 +24,9 @@ const PART: usize = 500;
 
 /// The same for claims, whose user data can be large.
 const CLAIMS_PART: usize = 10;
+
+/// A write with the secrets of jobs ends after so many bytes.
+const JOB_PART_BYTES: usize = 1 << 20;
 
 pub fn bind(handlers: &mut Handlers) {
     handlers.on(&api::ROTATE_KEYS, rotate);
@@ -33,44 +37,46 @@ pub fn bind(handlers: &mut Handlers) {
 async fn rotate(
     State(app): State<Shared>,
     AuthenticatedCaller(caller): AuthenticatedCaller,
+    Forced(force): Forced,
     body: Body,
 ) -> Result<Json<Rotation>, Problem> {
     without_wishes(body).await?;
     let author = orders::authorize(&app, &caller.access)?;
-    let installed = app.cluster.read(|state| {
-        let install = state.open_install()?;
-        let machine = state.machine_with_uuid(install.machine)?;
-        Some(machine.clone())
+    let obstacles = Obstacles::find(&app.cluster, caller.rights()).await;
+    let refusals = obstacles.sentences(|cause| match force.force {
+        true => *cause == Cause::JobSecrets,
+        false => cause.stops_new_key(),
     });
-    if let Some(machine) = installed {
-        if !caller.access.rights.sees(&Target::machine(&machine)) {
-            let detail = "a new key would break an install that is running; wait until it is done";
-            return Err(Problem::new(Code::Conflict, detail));
-        }
-        let machine = machine.name;
+    if !refusals.is_empty() {
         let detail = format!(
-            "machine `{machine}` is being installed, and a new key would make its token invalid; wait until \
-             the install is done, or cancel it with `muster machines cancel {machine}`"
+            "nothing was changed, because a new key makes all tokens of machines invalid, and needs all secrets encrypted \
+             again: {}. With --force, the machines are locked out",
+            refusals.join(". ")
         );
         return Err(Problem::new(Code::Conflict, detail));
     }
     tracing::info!(actor = caller.access.actor.0, "rotating the keyring");
-    let caller = caller.without_key();
     let key = app.cluster.add_key(author).await.or_problem()?;
-    let mut sealed = 0usize;
-    let mut failures = 0usize;
+    let sealed = drop_keys_below(&app, caller, key).await?;
+    let mut warnings = warnings(&app);
+    warnings.extend(obstacles.sentences(|cause| cause.stops_new_key() || *cause == Cause::Booting));
+    Ok(Json(Rotation {
+        key,
+        sealed,
+        warnings,
+    }))
+}
+
+/// Encrypts all secrets with this key, and deletes the older ones. Returns how many were encrypted again.
+pub async fn drop_keys_below(app: &App, caller: Caller, key: u32) -> Result<usize, Problem> {
+    let caller = caller.without_key();
+    let (mut sealed, mut failures) = (0usize, 0usize);
     loop {
-        let step = match reseal_some(&app, caller.clone(), key).await {
+        let step = match reseal_some(app, caller.clone(), key).await {
             Ok(0) => {
-                let drop_older = Command::DropKeys { below: key };
-                match write(&app, caller.clone(), None, drop_older).await {
-                    Ok(_) => {
-                        return Ok(Json(Rotation {
-                            key,
-                            sealed,
-                            warnings: warnings(&app),
-                        }));
-                    }
+                check_no_job_is_left(app, key)?;
+                match write(app, caller.clone(), None, Command::DropKeys { below: key }).await {
+                    Ok(_) => return Ok(sealed),
                     Err(problem) => Err(problem),
                 }
             }
@@ -90,6 +96,24 @@ async fn rotate(
             Err(problem) => return Err(problem),
         }
     }
+}
+
+/// Before schema 9, a job that has begun since the obstacles were read keeps its key until it ends.
+fn check_no_job_is_left(app: &App, key: u32) -> Result<(), Problem> {
+    let job = app.cluster.read(|state| {
+        let secret = state.job_secrets_below(key).next();
+        Some(
+            secret
+                .filter(|_| !state.supports(Feature::ResealedJobs))?
+                .job,
+        )
+    });
+    job.map_or(Ok(()), |job| {
+        let detail = format!(
+            "job {job} has secrets with an older key; run the command again when it has ended"
+        );
+        Err(Problem::new(Code::Conflict, detail))
+    })
 }
 
 /// Says who can get the new key although the user may not expect that.
@@ -175,6 +199,9 @@ async fn reseal_deleted(app: &App, caller: Caller, key: u32) -> Result<usize, Pr
     let part = app
         .cluster
         .read(|state| Vec::from_iter(state.deleted_sealed_below(key).take(PART).cloned()));
+    if part.is_empty() {
+        return reseal_jobs(app, caller, key).await;
+    }
     let (count, keyring) = (part.len(), app.cluster.keyring().or_problem()?);
     let mut commands = Vec::with_capacity(count);
     for deleted in part {
@@ -189,6 +216,30 @@ async fn reseal_deleted(app: &App, caller: Caller, key: u32) -> Result<usize, Pr
             commands.push(LifecycleCommand::ResealSecrets(Box::new(resealed)).into());
         }
     }
+    write(app, caller, None, Command::Many(commands)).await?;
+    Ok(count)
+}
+
+/// As [`reseal_some`], for the secrets of open jobs.
+async fn reseal_jobs(app: &App, caller: Caller, key: u32) -> Result<usize, Problem> {
+    if !app.cluster.supports(Feature::ResealedJobs) {
+        return Ok(0);
+    }
+    let keyring = app.cluster.keyring().or_problem()?;
+    let commands: Result<Vec<Command>, Problem> = app.cluster.read(|state| {
+        let (mut commands, mut bytes) = (Vec::new(), 0);
+        for secret in state.job_secrets_below(key).take(PART) {
+            let sealed = prepare::resealed(&keyring, secret.sealed, &secret.place())?;
+            bytes += sealed.octets.0.len();
+            commands.push(JobCommand::Reseal(secret.resealed(sealed)).into());
+            if bytes > JOB_PART_BYTES {
+                break;
+            }
+        }
+        Ok(commands)
+    });
+    let commands = commands?;
+    let count = commands.len();
     if count > 0 {
         write(app, caller, None, Command::Many(commands)).await?;
     }

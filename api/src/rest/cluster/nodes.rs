@@ -8,7 +8,9 @@ use muster_site::query::Item;
 use muster_site::visible;
 use muster_storage::model::ObjectKind;
 use muster_storage::{Command, NodeId};
-use muster_types::cluster::{self as api, LastCopy, Node, NodeImpact, RemovedNode};
+use muster_types::cluster::{
+    self as api, LastCopy, Node, NodeImpact, Outage, OutageQuery, RemovedNode,
+};
 use muster_types::resource::Resource;
 use muster_types::{Code, Problem};
 
@@ -17,7 +19,7 @@ use crate::access::Access;
 use crate::rest::handlers::Encoded;
 use crate::rest::handlers::Handlers;
 use crate::rest::request::body::Document;
-use crate::rest::request::extract::Key;
+use crate::rest::request::extract::{Key, Params};
 use crate::rest::write::conditions::Conditions;
 use crate::rest::write::{AuthenticatedCaller, write};
 use crate::rest::{DONE, lookup};
@@ -26,6 +28,7 @@ use crate::{App, Shared};
 pub fn bind(handlers: &mut Handlers) {
     handlers.on(&api::GET_NODE, get_one);
     handlers.on(&api::GET_NODE_IMPACT, get_impact);
+    handlers.on(&api::GET_OUTAGE, get_outage);
     handlers.on(&api::DELETE_NODE, remove);
     handlers.on(&api::CONFIRM_NODE_OFF, confirm_off);
 }
@@ -97,6 +100,30 @@ async fn get_impact(
     Ok(Json(impact(&app, &access, node).await))
 }
 
+async fn get_outage(
+    State(app): State<Shared>,
+    Params(OutageQuery { nodes }): Params<OutageQuery>,
+) -> Result<Json<Outage>, Problem> {
+    let keys = nodes
+        .as_deref()
+        .unwrap_or_default()
+        .split(',')
+        .map(str::trim);
+    let gone = keys
+        .filter(|key| !key.is_empty())
+        .map(|key| app.cluster.find(key));
+    let gone: Vec<NodeId> = gone.collect::<Result<_, _>>().or_problem()?;
+    let outage = app.cluster.outage(&gone);
+    let (problem, networks) = (outage.problem(), outage.lost_networks());
+    Ok(Json(Outage {
+        survives: problem.is_none(),
+        quorum: outage.has_quorum(),
+        lost_files: outage.lost_files(),
+        lost_networks: networks.into_iter().map(|network| network.name).collect(),
+        problem,
+    }))
+}
+
 /// What the site would lack without a node.
 pub(super) async fn impact(app: &App, access: &Access, node: NodeId) -> NodeImpact {
     let name = app
@@ -112,11 +139,14 @@ pub(super) async fn impact(app: &App, access: &Access, node: NodeId) -> NodeImpa
     let files = last.summary().map(|files| {
         format!("only node `{name}` has {files}; no other node can serve or copy that while `{name}` is down")
     });
-    let networks = app.node.networks_served_only_by(node).into_iter().map(|network| {
+    let mut networks = app.cluster.outage(&[node]).lost_networks();
+    networks.retain(|network| network.nodes.contains(&node));
+    let networks = networks.into_iter().map(|network| {
+        let network = network.name;
         format!("machines in {network} reach only node `{name}`, and cannot boot without it; run `muster doctor`")
     });
     let rooms = app.cluster.rooms(Some(node)).into_iter().filter_map(|room| {
-        let (problem, room) = (room.problem()?, room.name);
+        let (problem, room) = (room.problem?, room.name);
         Some(format!("while `{name}` is down, the site does not survive the loss of room `{room}`: {problem}"))
     });
     let mut warnings = Vec::from_iter(files.into_iter().chain(networks).chain(rooms));

@@ -6,6 +6,6 @@ mod fairness;
 mod fleet;
 mod installs;
 mod iso_from_peers;
-mod reachability;
+pub mod reachability;
 mod small_mtu;
 mod split;

@@ -86,7 +86,7 @@ fn ip(host: &Host, command: &str) -> Result<()> {
 }
 
 /// Gives each node a second NIC, on a switch for the machines.
-fn provisioning_switch(cluster: &Cluster) -> Result<Host> {
+pub fn provisioning_switch(cluster: &Cluster) -> Result<Host> {
     let switch = cluster.lab().host("tor", None)?;
     ip(&switch, "link add vlan up type bridge")?;
     ip(&switch, "address add 10.88.0.5/24 dev vlan")?;

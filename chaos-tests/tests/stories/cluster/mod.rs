@@ -1,5 +1,6 @@
 //! Nodes join, leave, fail and come back.
 
+mod backup_disk;
 mod chaos;
 mod disk_faults;
 mod diverged;

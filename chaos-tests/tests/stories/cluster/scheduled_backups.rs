@@ -2,7 +2,9 @@
 
 use std::collections::BTreeSet;
 use std::fs;
+use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
+use std::process::Command;
 
 use anyhow::{Context, Result, ensure};
 use muster_chaos::lab::cluster::Cluster;
@@ -139,10 +141,17 @@ fn a_site_is_restored_from_the_copy_that_rclone_has_made() -> Result<()> {
         node.start_with(&flags)?;
         wait_failing(1.0)?;
         let doctor = node.cli(&["doctor"])?.stdout;
-        ensure!(
-            doctor.contains("the backup command fails") && doctor.contains("offsite"),
-            "{doctor}"
-        );
+        ensure!(doctor.contains("the backup command fails"), "{doctor}");
+        // What rclone prints stands for a password.
+        let output = node.data_dir().join("backup-command.log");
+        ensure!(fs::read_to_string(&output)?.contains("didn't find section"));
+        ensure!(fs::metadata(&output)?.permissions().mode() & 0o077 == 0);
+        let bundle = lab.join("bundle.tar.gz").display().to_string();
+        node.cli(&["support-bundle", &bundle])?.ok()?;
+        let bundled = run(Command::new("tar").args(["-xzOf", &bundle]))?;
+        for shown in [doctor, node.log(), bundled] {
+            ensure!(shown.contains("backup command") && !shown.contains("didn't find section"));
+        }
         let facts = node.get("/api/v1/nodes/n1/facts")?.1;
         ensure!(
             facts.contains("backup_dir") && !facts.contains("--config"),

@@ -1,4 +1,4 @@
-//! Two rooms with one node each, and a witness that is 80 ms away.
+//! Two rooms, and a witness elsewhere.
 
 use std::fs;
 use std::time::Duration;
@@ -12,7 +12,8 @@ use muster_chaos::lab::node::{Answer, Node};
 use muster_chaos::lab::{Host, content, service_address, wait_until};
 use serde_json::Value;
 
-use super::operator::{wait_all_healthy, write_profile};
+use super::operator::{wait_all_healthy, wait_finding, write_profile};
+use crate::boot::reachability::provisioning_switch;
 use crate::guide::Guide;
 use crate::{MAC, TIMEOUT, curl, with_logs};
 
@@ -220,6 +221,124 @@ fn a_witness_stays_one_and_serves_no_machines() -> Result<()> {
             last.stderr.contains("only a witness would be left"),
             "{last:?}"
         );
+        Ok(())
+    })
+}
+
+#[test]
+#[ignore = "needs the lab"]
+fn with_the_link_between_the_rooms_cut_the_witness_chooses_the_room() -> Result<()> {
+    let cluster = site()?;
+    with_logs(&cluster, || {
+        let [first, second, witness] = [0, 1, WITNESS].map(|index| cluster.node(index));
+        cluster.transfer(0)?;
+        let _cut = network::cut_between(first.host(), second.host())?;
+        write_profile(first, "in-room-a", 10)?;
+        wait_until("room b to name the way out", TIMEOUT, || {
+            let status = second.cli(&["cluster", "status"])?.stdout;
+            Ok(status
+                .contains("`muster cluster transfer n2` there")
+                .then_some(()))
+        })?;
+        let refused = first.cli(&["cluster", "transfer", "n2"])?;
+        ensure!(refused.stderr.contains("on the witness"), "{refused:?}");
+
+        GUIDE.run(witness, "cluster transfer")?.ok()?;
+        write_profile(second, "in-room-b", 10)?;
+        second.cli(&["profiles", "get", "in-room-a"])?.ok()?;
+        witness.cli(&["cluster", "transfer", "n1"])?.ok()?;
+        write_profile(first, "in-room-a-again", 10)
+    })
+}
+
+#[test]
+#[ignore = "needs the lab"]
+fn a_room_is_not_survived_if_the_other_one_has_no_link_to_the_machines() -> Result<()> {
+    let cluster = site()?;
+    with_logs(&cluster, || {
+        let (switch, witness) = (provisioning_switch(&cluster)?, cluster.node(WITNESS));
+        wait_survives(witness, [true, true])?;
+        GUIDE.run(witness, "cluster what-if n2")?.ok()?;
+        switch.run("ip", &["link", "set", "dev", "n2", "down"])?;
+        wait_survives(witness, [false, true])?;
+        let answer = witness.cli(&["cluster", "what-if", "n1"])?;
+        ensure!(
+            answer.code == 1 && answer.stderr.contains("machines in 10.88.0.0/24"),
+            "{answer:?}"
+        );
+        Ok(())
+    })
+}
+
+#[test]
+#[ignore = "needs the lab"]
+fn a_witness_that_is_cut_off_leases_nothing_and_needs_no_confirmation() -> Result<()> {
+    let cluster = site()?;
+    with_logs(&cluster, || {
+        let [first, witness] = [0, WITNESS].map(|index| cluster.node(index));
+        cluster.apply("kind: settings\nname: cluster\nreservations_without_quorum: true\n")?;
+        let blackhole = "rule add ipproto tcp dport 8093 blackhole";
+        witness.stop(TIMEOUT)?;
+        witness
+            .host()
+            .run("ip", &Vec::from_iter(blackhole.split(' ')))?;
+        witness.start()?;
+        wait_finding(first, "health", "open TCP port 8093")?;
+
+        let _cut = network::cut(witness.host())?;
+        wait_until("the witness to say what it serves", TIMEOUT, || {
+            let status = witness.cli(&["cluster", "status"])?.stdout;
+            Ok(status
+                .contains("serves no DHCP client at any time")
+                .then_some(()))
+        })?;
+        let removed = first.cli(&["cluster", "remove", "n3"])?.ok()?;
+        ensure!(!removed.stderr.contains("confirm-off"), "{removed:?}");
+        witness.kill()?;
+        let preview = witness.cli(&["node", "recover"])?;
+        ensure!(
+            format!("{preview:?}").contains("has no artifacts"),
+            "{preview:?}"
+        );
+        Ok(())
+    })
+}
+
+#[test]
+#[ignore = "needs the lab"]
+fn with_five_voters_either_room_can_be_lost() -> Result<()> {
+    let mut cluster = site()?;
+    for room in ROOMS {
+        let joiner = cluster.prepare_joiner()?;
+        cluster.node(joiner).start_with(&["--room", room])?;
+        wait_all_healthy(&cluster)?;
+    }
+    with_logs(&cluster, || {
+        let witness = cluster.node(WITNESS);
+        upload(&cluster, cluster.node(0), "live/vmlinuz", &[])?.ok()?;
+        cluster.apply(&format!("{}---{OBJECTS}", content::SUBNET))?;
+        service_address::set(&cluster)?;
+        let machine = cluster.lab().host("m1", Some([10, 77, 0, 50].into()))?;
+        for (number, dark) in (1..).zip([0, 1]) {
+            let lost = [dark, dark + 3].map(|index| cluster.node(index));
+            wait_survives(witness, [true, true])?;
+            let too_many = witness.cli(&["cluster", "what-if", "n1", "n2", "n4"])?;
+            ensure!(
+                too_many.stderr.contains("no connected quorum"),
+                "{too_many:?}"
+            );
+            cluster.transfer(dark)?;
+            let silence = [network::cut(lost[0].host())?, network::cut(lost[1].host())?];
+            lost.iter().try_for_each(|node| node.kill().map(drop))?;
+            lease_and_boot(&cluster, &machine, number)?;
+            wait_survives(witness, [dark == 0, dark == 1])?;
+
+            drop(silence);
+            for node in lost {
+                node.start_with(&["--room", ROOMS[dark]])?;
+            }
+            wait_all_healthy(&cluster)?;
+        }
         Ok(())
     })
 }

@@ -124,3 +124,19 @@ fn a_changed_reservation_waits_for_a_node_that_is_down_or_removed() -> Result<()
         wait_finding(cluster, "blocked for other clients for up to 130 s")
     })
 }
+
+#[test]
+#[ignore = "needs the lab"]
+fn it_shortens_no_running_lease_but_renews_its_own() -> Result<()> {
+    on_site(true, |cluster, port| {
+        let client = Client::new(mac(MAC)?);
+        ensure!(port.bind(&client)?.seconds() == Some(3600));
+        come_back_alone(cluster, "gives short leases for reservations by MAC")?;
+        ensure!(port.first(&client.renew(RESERVED), SILENCE)?.is_none());
+
+        ensure!(port.bind(&client)?.seconds() == Some(120));
+        let renewed = port.retransmit_until(&client.renew(RESERVED), MessageType::Ack)?;
+        ensure!(renewed.seconds() == Some(120));
+        Ok(())
+    })
+}

@@ -114,17 +114,10 @@ fn after_a_rotation_under_load_the_lost_disk_opens_nothing() -> Result<()> {
         cluster.apply("kind: workflow\nname: short\nsteps: [{task: hello}]\n")?;
         site.wait_for(site.order("short m1 m2")?, "done done")?;
 
-        // No peer accepts its certificate, or even says that it was removed.
-        let refusals = || -> Result<f64> {
-            let counts = cluster.running().filter(|node| node.name() != lost.name());
-            counts
-                .map(|node| node.metric("muster_raft_handshakes_failed_total"))
-                .sum()
-        };
-        let before = refusals()?;
+        // Its peers tell it only that it was removed.
         lost.start()?;
-        wait_until("its calls to fail", TIMEOUT, || {
-            Ok((refusals()? > before + 5.0).then_some(()))
+        wait_until("it to learn of its removal", TIMEOUT, || {
+            Ok(lost.get("/readyz")?.1.contains("was removed").then_some(()))
         })?;
         ensure!(lost.get("/readyz")?.0 == 503);
         lost.kill()?;

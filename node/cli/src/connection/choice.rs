@@ -13,7 +13,7 @@ const TARGETS: [&str; 3] = ["endpoint", "socket", "data_dir"];
 /// The context that a connection was filled from.
 #[derive(Clone, Debug)]
 pub struct Chosen {
-    name: String,
+    pub name: String,
     /// False if the user gave other credentials.
     uses_token: bool,
 }

@@ -16,6 +16,8 @@ use muster_types::cluster::{DRILL_VOTERS_MIN, FAIL_NODE, Failure, GET_NODE};
 use serde_json::json;
 
 use super::{Connection, Context, Error};
+use crate::requests::warn;
+use crate::resource::node_removal;
 use measure::Leaders;
 use report::{Report, Span, service};
 use site::Site;
@@ -180,6 +182,8 @@ impl Drill {
         connection: &Connection,
         site: Site,
     ) -> Result<(), Error> {
+        let impact = node_removal::impact(context, &self.node).await?;
+        warn(&impact.map(|impact| impact.warnings).unwrap_or_default());
         self.check_and_confirm(&site)?;
         let now = SystemTime::now().duration_since(UNIX_EPOCH);
         let now = now.map_or(0, |since| u64::try_from(since.as_millis()).unwrap_or(0));

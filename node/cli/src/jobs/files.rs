@@ -168,6 +168,6 @@ async fn fetch(context: &Context, job: u64, found: &Found<'_>, path: &Path) -> R
     if found.file.sha256 != Some(hex::encode(digest.finalize())) {
         return Err(failed("has arrived with another digest"));
     }
-    file.sync_all().map_err(partial.failed())?;
+    file.inner.sync_all().map_err(partial.failed())?;
     partial.keep(path)
 }

@@ -50,8 +50,11 @@ impl Unpacked {
         let cache = Cache::open()?;
         let folder = tempfile::tempdir_in(cache.dir()).map_err(unwritable(cache.dir()))?;
         let contents = contents(file).map_err(unreadable(file))?;
-        unpack_files(contents, folder.path())
-            .map_err(|error| Error::Failed(format!("cannot unpack {}: {error}", file.display())))?;
+        unpack_files(
+            crate::reserve::guard(cache.dir()).around(contents),
+            folder.path(),
+        )
+        .map_err(|error| Error::Failed(format!("cannot unpack {}: {error}", file.display())))?;
         Ok(Self(folder))
     }
 

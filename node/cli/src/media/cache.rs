@@ -11,8 +11,8 @@ use rustix::fs::{FlockOperation, flock};
 
 use super::mirror::{FetchError, Mirror};
 use super::unwritable;
-use crate::Error;
 use crate::resource::upload;
+use crate::{Error, reserve};
 
 /// How long a file stays that nobody uses.
 const KEPT: Duration = Duration::from_secs(14 * 24 * 3600);
@@ -161,10 +161,13 @@ impl Download<'_> {
         let size = from.saturating_add(response.content_length().unwrap_or_default());
         let bar =
             upload::bar(format!("fetching {}", last_part(self.path)), size).with_position(from);
+        let guard = reserve::guard(self.place);
+        // A download that stops at the reserve stays in the cache, so one that cannot fit does not begin.
+        let rest = size.saturating_sub(from);
+        guard.check(rest).map_err(unwritable(self.place))?;
+        let mut file = guard.around(&self.file);
         while let Some(chunk) = self.mirror.chunk(self.path, &mut response).await? {
-            (&self.file)
-                .write_all(&chunk)
-                .map_err(unwritable(self.place))?;
+            file.write_all(&chunk).map_err(unwritable(self.place))?;
             bar.inc(chunk.len() as u64);
         }
         Ok(())

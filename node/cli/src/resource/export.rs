@@ -278,6 +278,8 @@ fn write(dir: &Path, files: &[(String, String)], unread: &[&str]) -> io::Result<
             _ => {}
         }
     }
+    let size: usize = files.iter().map(|(_, text)| text.len()).sum();
+    crate::reserve::guard(dir).check(size as u64)?;
     for (name, text) in files {
         // Half a file would make the next prune delete the other half.
         muster_common::file::replace(&dir.join(name), format!("{MARK}\n{text}").as_bytes(), 0o666)?;

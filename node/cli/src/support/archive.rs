@@ -5,6 +5,7 @@ use std::io;
 
 use flate2::Compression;
 use flate2::write::GzEncoder;
+use muster_common::reserve::Guarded;
 use muster_input::secrets::scrub;
 use serde_json::Value;
 
@@ -12,14 +13,14 @@ use crate::Error;
 
 /// An archive that is being written.
 pub struct Archive {
-    tar: tar::Builder<GzEncoder<File>>,
+    tar: tar::Builder<GzEncoder<Guarded<File>>>,
     /// The top directory in the archive.
     name: String,
 }
 
 impl Archive {
     /// An archive in a file, with everything in one directory.
-    pub fn new(file: File, name: String) -> Self {
+    pub fn new(file: Guarded<File>, name: String) -> Self {
         let compressed = GzEncoder::new(file, Compression::default());
         Self {
             tar: tar::Builder::new(compressed),
@@ -47,7 +48,7 @@ impl Archive {
     }
 
     /// Ends it.
-    pub fn finish(self) -> io::Result<File> {
+    pub fn finish(self) -> io::Result<Guarded<File>> {
         self.tar.into_inner()?.finish()
     }
 }

@@ -86,7 +86,7 @@ pub async fn bundle(
         .all(&diagnosis)
         .await?;
     }
-    let sync = archive.finish().and_then(|file| file.sync_all());
+    let sync = archive.finish().and_then(|file| file.inner.sync_all());
     sync.map_err(|error| Error::Failed(format!("cannot write {}: {error}", file.display())))?;
     partial.keep(&file)?;
     context.printer.object(&json!({"file": file}))

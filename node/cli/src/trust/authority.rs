@@ -53,6 +53,14 @@ impl Authority {
         Some(first)
     }
 
+    /// How many certificates it has, if Muster has made all of them.
+    pub fn cluster_cas(&self) -> Option<usize> {
+        const NAME: &[u8] = b"Muster cluster ";
+        let certificates = CertificateDer::pem_slice_iter(self.pem.as_bytes()).flatten();
+        let mut are_ours = certificates.map(|it| it.windows(NAME.len()).any(|part| part == NAME));
+        are_ours.try_fold(0, |count, is_ours| is_ours.then_some(count + 1))
+    }
+
     /// Whether it has the certificates of another one.
     pub fn includes(&self, other: &Self) -> bool {
         self.pem.contains(&other.pem)

@@ -61,6 +61,9 @@ fn warning(loss: &Loss) -> String {
             member.name, member.address
         );
     }
+    if loss.is_witness {
+        text.push_str("This node is a witness, so the new cluster has no artifacts: no machine can boot until you upload them again.\n");
+    }
     if !loss.can_stop_others {
         text.push_str("The file node.key cannot be read, so those nodes will not stop by themselves if they start again.\n");
     }

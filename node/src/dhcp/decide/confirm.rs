@@ -5,7 +5,7 @@ use std::net::Ipv4Addr;
 use muster_storage::command::DhcpClient;
 use muster_storage::model::Lease;
 
-use super::{Action, Case, Reason};
+use super::{Action, Case, ClientState, Reason};
 
 /// Whether a lease may be confirmed without a write.
 pub(super) enum Confirmable<'a> {
@@ -63,6 +63,16 @@ impl Case<'_> {
             }
             Some(_) => Confirmable::Unchecked,
         }
+    }
+
+    /// Whether a short lease would replace a longer one that is running. Without an answer, the client keeps that one.
+    pub(super) fn would_shorten(&self, client_state: ClientState, secs: u32) -> bool {
+        let ClientState::Renewing(address) = client_state else {
+            return false;
+        };
+        let lease = self.state.lease(address).map(|record| &record.object);
+        !self.view.has_short_lease
+            && lease.is_some_and(|lease| !lease.free && self.left(lease) > secs)
     }
 
     /// What to do before confirming a lease, if this node has not caught up since it started.

@@ -175,6 +175,8 @@ impl<'a> PacketView<'a> {
             let again = recent.was_retransmitted(hash, now);
             (recent.offered_to(client, now), again)
         };
+        let has_short_lease =
+            cluster_view.serves_alone && self.service.recent().has_short_lease(request.ciaddr, now);
         let view = PeerView {
             node,
             identifier: None,
@@ -184,6 +186,7 @@ impl<'a> PacketView<'a> {
             boot_port: self.service.options.boot_port,
             quorum: cluster_view.quorum,
             serves_alone: cluster_view.serves_alone,
+            has_short_lease,
             caught_up: cluster_view.caught_up,
             confirmed: stage == Stage::CaughtUp,
             insist: stage > Stage::First,

@@ -64,7 +64,7 @@ fn failed_command(node: &Node) -> Option<Finding> {
         CHECK,
         format!("the backup command fails: {problem}"),
         "the newest backup may not have left the site, so it would be lost with it",
-        "run MUSTER_BACKUP_COMMAND as the user of the node, with a backup as $1; the node tries again by itself",
+        "read its error output, and correct MUSTER_BACKUP_COMMAND or its target; the node tries again by itself",
     ))
 }
 

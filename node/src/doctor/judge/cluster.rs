@@ -19,6 +19,7 @@ pub fn findings(cluster: &ClusterFacts, nodes: &[Node]) -> Vec<Finding> {
     findings.extend(members(cluster));
     findings.extend(versions(cluster));
     findings.extend(ca_rotation(cluster));
+    findings.extend(backup_of_keys(cluster));
     findings.extend(subnets(cluster, nodes));
     findings.extend(objects::findings(cluster));
     findings.extend(artifacts(cluster));
@@ -182,6 +183,18 @@ fn ca_rotation(cluster: &ClusterFacts) -> Option<Finding> {
             "a rotation of the CA has begun, and is not finished",
             "nodes and agents still trust the old CA, and so whoever has its key",
             "run `muster cluster rotate-ca`; it names the nodes and agents that lack the new CA",
+        )
+    })
+}
+
+fn backup_of_keys(cluster: &ClusterFacts) -> Option<Finding> {
+    cluster.lacks_backup_of_keys.then(|| {
+        found(
+            Severity::Warning,
+            "backups",
+            "no backup was made since the keys or the CA were replaced",
+            "a restore would bring back the old keys, and agents refuse an old CA",
+            "run `muster backup FILE --passphrase-file FILE`; nodes with a schedule make one by themselves",
         )
     })
 }

@@ -38,7 +38,7 @@ fn fatal_loss(room: &Room) -> Option<Finding> {
         CHECK,
         format!("the site does not survive the loss of room `{name}`: {problem}"),
         "if that room loses power or its network, machines in the other rooms are not fully served",
-        "bring back the nodes that are down, and wait until they have all files; two rooms also need equally many nodes, \
+        "bring back the nodes that are down, repair their links to the machines, and wait until they have all files; two rooms also need equally many nodes, \
          and a witness elsewhere: see docs/operate/two-rooms.md",
     ))
 }

@@ -269,6 +269,7 @@ impl World {
             boot_port: 8091,
             quorum: self.quorum,
             serves_alone: !self.quorum,
+            has_short_lease: false,
             caught_up: self.caught_up,
             confirmed,
             live: &|node| Some(node) != self.dead,

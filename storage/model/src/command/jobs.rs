@@ -91,6 +91,24 @@ pub enum JobCommand {
         /// The machine.
         machine: Uuid,
     },
+    /// Stores a secret of an open job under a new key. Since schema 9.
+    Reseal(ResealedJobSecret),
+}
+
+/// A secure param or a secret output of a job, encrypted again.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct ResealedJobSecret {
+    /// The job.
+    pub job: u64,
+    /// The machine of the output. None for a param.
+    pub output_of: Option<Uuid>,
+    /// The name of the param or the output.
+    pub name: String,
+    /// The digest of the ciphertext that it replaces.
+    pub former: Sha256,
+    /// The new ciphertext.
+    pub sealed: Sealed,
 }
 
 /// What somebody orders.

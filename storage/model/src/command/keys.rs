@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::{Octets, SealedKey, Sha256};
+use crate::{Octets, Revision, SealedKey, Sha256};
 
 /// A change of the cluster's keys.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -29,6 +29,9 @@ pub enum KeyCommand {
         pem: String,
         /// Its private key.
         key_sealed: Octets,
+        /// See [`NextAuthority::succession`](crate::state::NextAuthority::succession). Since schema 9.
+        #[serde(default, skip_serializing_if = "String::is_empty")]
+        succession: String,
     },
     /// Makes the second CA the only one. Revokes the join tokens.
     FinishCaRotation {
@@ -37,6 +40,11 @@ pub enum KeyCommand {
     },
     /// Drops the second CA.
     CancelCaRotation,
+    /// Notes a complete backup, which has the present keys unless they have changed since. Since schema 9.
+    NoteBackup {
+        /// The revision of the state in the backup.
+        revision: Revision,
+    },
 }
 
 impl From<KeyCommand> for super::Command {

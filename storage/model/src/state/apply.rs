@@ -197,9 +197,9 @@ impl State {
             Command::SealJournal(file) => self.seal_journal(file),
             Command::TrimJournal => Ok(self.trim_journal(context)),
             Command::Delivered(delivery) => Ok(self.delivered(delivery)),
-            Command::Keys(command) => self.change_keys(context.at, command),
+            Command::Keys(command) => self.change_keys(context, command),
             Command::AddKey(key) => self.add_key(key),
-            Command::DropKeys { below } => self.drop_keys(*below),
+            Command::DropKeys { below } => self.drop_keys(context, *below),
             Command::Alert(alert) => {
                 let subject = Subject::Alert((**alert).clone());
                 self.changed(context, Action::Created, subject);

@@ -36,12 +36,14 @@ mod orders;
 mod plan;
 mod reports;
 mod scheduler;
+mod secrets;
 mod table;
 mod variables;
 
 pub use agent::AgentAction;
 pub(super) use plan::{ERASE_DISKS, serials_to_erase};
 pub use plan::{Plan, Unavailable};
+pub use secrets::JobSecret;
 pub(super) use table::JobTables;
 
 use std::sync::Arc;
@@ -54,8 +56,8 @@ use super::table::{Context, Meta, State};
 use crate::command::{Effect, JobCommand, JobOrder, Rejection};
 use crate::event::{Action, Subject};
 use crate::{
-    Actor, Agents, Feature, Job, JobPhase, JobStatus, Machine, Output, OutputValue, Run, RunChange,
-    RunPhase, SelectorSyntax, Sha256, Timestamp,
+    Actor, Agents, Feature, Job, JobPhase, JobStatus, Machine, Output, Run, RunChange, RunPhase,
+    SelectorSyntax, Sha256, Timestamp,
 };
 
 /// For how long a job is kept after its end, in seconds.
@@ -178,17 +180,6 @@ impl State {
         newest.max(self.meta.deleted_job).map_or(1, |last| last + 1)
     }
 
-    /// An open job with a secret that is encrypted with a key older than this one.
-    pub(super) fn job_sealed_below(&self, key: u32) -> Option<u64> {
-        let mut open = self.all_jobs().filter(|(_, status)| status.phase.is_open());
-        let by_param = open.find(|(job, _)| job.sealed.values().any(|it| it.key < key));
-        let is_old =
-            |it: &&Arc<Output>| matches!(&it.value, OutputValue::Sealed(it) if it.key < key);
-        by_param
-            .map(|(job, _)| job.id)
-            .or_else(|| Some(self.jobs.outputs.values().find(is_old)?.job))
-    }
-
     /// Refuses a change of a machine that is in a job.
     pub(super) fn check_in_no_job(&self, machine: &Machine) -> Result<(), Rejection> {
         self.open_run(machine.uuid).map_or(Ok(()), |Run { job, name, .. }| {
@@ -240,6 +231,7 @@ impl State {
                 host,
             } => self.bind_agent(*machine, *secret, host)?,
             JobCommand::Dismiss { machine } => self.dismiss(*machine),
+            JobCommand::Reseal(secret) => self.reseal_job_secret(secret),
         }
         Ok(Effect::Done)
     }

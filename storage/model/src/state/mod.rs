@@ -49,12 +49,14 @@ pub use dry_run::DryRunState;
 pub use interfaces::{
     AddressConflict, AddressRival, AddressSource, MachineAddress, MachineInterface, NetworkSource,
 };
-pub use jobs::{AgentAction, Plan, Unavailable};
+pub use jobs::{AgentAction, JobSecret, Plan, Unavailable};
 pub use lifecycle::MachineStatus;
 pub use load::{DecodedRow, PartialState};
 pub use objects::mac_takeovers::MacTakeover;
 pub use objects::params::{GLOBAL, Kept, Owner, ParamValue, resolve, value_in};
 pub use power::PAUSED;
 pub use row::{Digest, Row, RowKey, RowWrite};
-pub use table::{ClusterIdentity, EVENTS_MAX, EVENTS_OCTETS_MAX, Gone, Meta, NextAuthority, State};
+pub use table::{
+    ClusterIdentity, EVENTS_MAX, EVENTS_OCTETS_MAX, Gone, KeyChange, Meta, NextAuthority, State,
+};
 pub use uses::{Harm, MachineUse, PendingAction, Risk, take_over};

@@ -185,6 +185,24 @@ pub struct ClusterIdentity {
     /// The digest of the first authority, once that has been replaced.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub first_ca_sha256: Option<Sha256>,
+    /// How the key of the authority follows from those of the former ones (ADR 51). Since schema 9, as is the next field.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub ca_succession: String,
+    /// The last time that old keys or the old authority were dropped.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub key_change: Option<KeyChange>,
+}
+
+/// The end of a rotation. Earlier backups would bring back the keys that it has dropped.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct KeyChange {
+    /// When it was made.
+    pub at: Timestamp,
+    /// Its revision.
+    pub revision: Revision,
+    /// Whether a backup was made since.
+    pub is_backed_up: bool,
 }
 
 fn is_first_generation(generation: &u32) -> bool {
@@ -201,6 +219,9 @@ pub struct NextAuthority {
     pub key_sealed: Octets,
     /// When the rotation began.
     pub since: Timestamp,
+    /// What [`ClusterIdentity::ca_succession`] becomes when this authority takes over. Since schema 9.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub succession: String,
 }
 
 /// The error for events that are no longer kept.

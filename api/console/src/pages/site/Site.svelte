@@ -14,6 +14,7 @@
   import FirstSteps from './FirstSteps.svelte';
   import LastHour from './LastHour.svelte';
   import Nodes from './Nodes.svelte';
+  import Outages from './Outages.svelte';
   import Pools from './Pools.svelte';
   import Quorum from './Quorum.svelte';
   import Tally from './Tally.svelte';
@@ -55,6 +56,7 @@
             unconfirmed={it.unconfirmed_nodes}
             diagnosis={diagnosis.value}
           />
+          {#if it.nodes.length > 1}<Outages nodes={it.nodes} rooms={it.rooms} />{/if}
         {/snippet}
       </Loaded>
     {/if}

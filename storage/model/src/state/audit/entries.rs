@@ -45,6 +45,9 @@ fn act_on_keys(context: Context<'_>, command: &KeyCommand) -> Act {
             on_ca(format!("trusts only the new CA {ca_sha256}"))
         }
         KeyCommand::CancelCaRotation => on_ca("has cancelled the rotation of its CA".to_owned()),
+        KeyCommand::NoteBackup { .. } => {
+            on_ca("has its first backup since the rotation".to_owned())
+        }
     }
 }
 

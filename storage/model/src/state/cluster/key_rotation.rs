@@ -5,8 +5,8 @@
 
 use crate::command::{Effect, KeyCommand, Rejection};
 use crate::state::row::{Row, RowKey};
-use crate::state::table::{ClusterIdentity, NextAuthority, State};
-use crate::{SealedKey, Sha256, Timestamp};
+use crate::state::table::{ClusterIdentity, Context, KeyChange, NextAuthority, State};
+use crate::{Feature, SealedKey, Sha256, Timestamp};
 
 impl ClusterIdentity {
     /// The certificates of the CAs that nodes trust, as PEM. The one that signs comes first.
@@ -46,13 +46,31 @@ impl State {
             .is_some_and(|cluster| cluster.next_ca.is_some())
     }
 
+    /// The last rotation, unless a backup was made since.
+    pub fn key_change_without_backup(&self) -> Option<KeyChange> {
+        let change = self.cluster()?.key_change;
+        change.filter(|change| !change.is_backed_up)
+    }
+
+    /// The record of a rotation that ends with the present command.
+    pub(super) fn key_change(&self, context: Context<'_>) -> Option<KeyChange> {
+        self.supports(Feature::KeyChanges).then_some(KeyChange {
+            at: context.at,
+            revision: context.revision,
+            is_backed_up: false,
+        })
+    }
+
     pub(in crate::state) fn change_keys(
         &mut self,
-        at: Timestamp,
+        context: Context<'_>,
         command: &KeyCommand,
     ) -> Result<Effect, Rejection> {
         let known = self.cluster_now()?;
-        let changed = changed(known.clone(), at, command)?;
+        let mut changed = changed(known.clone(), context.at, command)?;
+        if changed.ca_pem != known.ca_pem {
+            changed.key_change = self.key_change(context);
+        }
         // A join token names the CA that the new node is to trust.
         let changes_trust = changed.trusted_pem() != known.trusted_pem();
         if changes_trust && *command != KeyCommand::CancelCaRotation {
@@ -95,6 +113,7 @@ fn changed(
             generation,
             pem,
             key_sealed,
+            succession,
         } => {
             if cluster.keyring_generation != *generation || cluster.next_ca.is_some() {
                 return Err(raced());
@@ -103,6 +122,7 @@ fn changed(
                 pem: pem.clone(),
                 key_sealed: key_sealed.clone(),
                 since: at,
+                succession: succession.clone(),
             });
         }
         // It is sent again if its answer was lost.
@@ -117,8 +137,14 @@ fn changed(
             };
             cluster.first_ca_sha256 = Some(cluster.site_digest());
             (cluster.ca_pem, cluster.ca_key_sealed) = (next.pem, next.key_sealed);
+            cluster.ca_succession = next.succession;
         }
         KeyCommand::CancelCaRotation => cluster.next_ca = None,
+        KeyCommand::NoteBackup { revision } => {
+            if let Some(change) = &mut cluster.key_change {
+                change.is_backed_up |= *revision >= change.revision;
+            }
+        }
     }
     Ok(cluster)
 }

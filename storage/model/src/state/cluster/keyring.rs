@@ -5,8 +5,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use crate::command::{Effect, Rejection};
+use crate::state::JobSecret;
 use crate::state::row::{Row, RowKey};
-use crate::state::table::{ClusterIdentity, State};
+use crate::state::table::{ClusterIdentity, Context, State};
 use crate::{Object, Record, SealedKey};
 
 impl State {
@@ -23,8 +24,12 @@ impl State {
         self.set_keyring(cluster, keyring)
     }
 
-    pub(in crate::state) fn drop_keys(&mut self, below: u32) -> Result<Effect, Rejection> {
-        let cluster = self.cluster_now()?;
+    pub(in crate::state) fn drop_keys(
+        &mut self,
+        context: Context<'_>,
+        below: u32,
+    ) -> Result<Effect, Rejection> {
+        let mut cluster = self.cluster_now()?;
         let mut keyring = cluster.keyring.clone();
         keyring.retain(|key| key.id >= below);
         if keyring.is_empty() {
@@ -49,10 +54,13 @@ impl State {
                 deleted.name
             )));
         }
-        if let Some(job) = self.job_sealed_below(below) {
+        if let Some(JobSecret { job, .. }) = self.job_secrets_below(below).next() {
             return Err(Rejection::Conflict(format!(
                 "job {job} has secrets with an older key; try again when it has ended"
             )));
+        }
+        if keyring.len() < cluster.keyring.len() {
+            cluster.key_change = self.key_change(context);
         }
         self.set_keyring(cluster, keyring)
     }

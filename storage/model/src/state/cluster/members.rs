@@ -31,6 +31,8 @@ impl State {
                 keyring_generation: 0,
                 next_ca: None,
                 first_ca_sha256: None,
+                ca_succession: String::new(),
+                key_change: None,
             })),
         );
         let member = Member {
@@ -87,6 +89,8 @@ impl State {
                 keyring_generation: 0,
                 next_ca: next_ca.map(|(next, key_sealed)| NextAuthority { key_sealed, ..next }),
                 first_ca_sha256: cluster.first_ca_sha256,
+                ca_succession: cluster.ca_succession,
+                key_change: None,
             })),
         );
         for node in self.members.keys().copied().collect::<Vec<_>>() {

@@ -13,7 +13,7 @@ use super::offer::Grant;
 use crate::command::{DhcpClient, Effect, Rejection};
 use crate::state::row::{Row, RowKey};
 use crate::state::table::{Context, Meta, State};
-use crate::{Mac, NodeId, Object, ObjectKind, Reservation, Revision};
+use crate::{Feature, Mac, Member, NodeId, Object, ObjectKind, Reservation, Revision};
 
 /// The longest lease that a node gives without a quorum, in seconds. All versions must agree on it.
 pub const LEASE_WITHOUT_QUORUM_SECS: u32 = 120;
@@ -188,8 +188,11 @@ impl State {
 
     /// Notes that a member which is being removed will hear of no further change.
     pub(in crate::state) fn await_confirmation_of(&mut self, id: NodeId) {
+        let may_lease =
+            |member: &&Member| !(member.witness && self.supports(Feature::UnconfirmedWitness));
         let member = self
             .member(id)
+            .filter(may_lease)
             .filter(|_| self.may_be_served_without_quorum());
         if let Some(name) = member.map(|member| member.name.clone()) {
             self.change_meta(|meta| meta.unconfirmed_nodes.push(RemovedNode { id, name }));

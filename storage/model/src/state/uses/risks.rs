@@ -181,7 +181,8 @@ impl State {
                 | JobCommand::Invite { .. }
                 | JobCommand::Enroll { .. }
                 | JobCommand::Bind { .. }
-                | JobCommand::Dismiss { .. } => Vec::new(),
+                | JobCommand::Dismiss { .. }
+                | JobCommand::Reseal(_) => Vec::new(),
             },
             // A prune keeps what is in use, and a discovery rule acts only on machines that the site has never known.
             Command::Prune { .. } | Command::Discovery(_) => Vec::new(),

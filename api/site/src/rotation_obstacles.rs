@@ -1,0 +1,314 @@
+//! The one list of all that a rotation of the keys or the CA would lock out, or that stands in its way.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use muster_raft::Cluster;
+use muster_storage::access::{Rights, Target};
+use muster_storage::command::Admission;
+use muster_storage::listing::some_of;
+use muster_storage::model::{Bootenv, Credential, InstallPhase, Machine, Medium, ObjectKind, Step};
+use muster_storage::state::DISCOVERY;
+use muster_storage::{Feature, State, Timestamp};
+use muster_types::agent::report_pause_secs;
+use muster_types::cluster::Obstacle;
+
+use crate::ca_rotation::{AgentId, AgentsWithCa};
+use crate::node::Question;
+use crate::{unknown_machines, visible};
+
+/// How many names a sentence has.
+const NAMED_MAX: usize = 20;
+
+/// For so long after its boot script, a machine may still be on its way to its agent's first call.
+const BOOT_SECS: u64 = 300;
+
+/// The systems in memory that start an agent.
+const AGENT_SYSTEMS: [&str; 2] = [DISCOVERY, "rescue"];
+
+/// How the version of a discovery system begins whose agent cannot take a new CA.
+const OLD_DISCOVERY: [&str; 2] = ["muster-agent 0.5.", "muster-agent 0.6."];
+
+const HIDDEN: &str = "<hidden>";
+
+/// Why something is an obstacle.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Cause {
+    /// A node does not have the present keys, for this reason.
+    Node(String),
+    /// A machine is being installed.
+    OpenInstall,
+    /// A machine is installed, and its agent has not enrolled yet.
+    UnbootedInstall,
+    /// A machine boots a system in memory, whose agent has not called yet.
+    Booting,
+    /// The command of `machines enroll` has not been run yet.
+    Invitation,
+    /// An agent does not call.
+    SilentAgent,
+    /// An agent cannot take a new CA.
+    OldAgent,
+    /// An agent has not saved the new CA yet.
+    AgentLacksCa,
+    /// A machine waits in a discovery system whose agent cannot take a new CA.
+    OldDiscovery,
+    /// A job has secrets that the schema of the cluster cannot encrypt again.
+    JobSecrets,
+    /// Machines in the discovery system get the CA with their next report, within so many seconds.
+    DiscoveryPause(u64),
+}
+
+impl Cause {
+    /// Whether a new key for secrets and tokens is refused for it, unless the user insists.
+    pub fn stops_new_key(&self) -> bool {
+        matches!(
+            self,
+            Self::OpenInstall | Self::UnbootedInstall | Self::JobSecrets
+        )
+    }
+
+    /// Whether it concerns the agent of a machine.
+    pub fn is_of_agent(&self) -> bool {
+        matches!(
+            self,
+            Self::UnbootedInstall | Self::SilentAgent | Self::OldAgent | Self::AgentLacksCa
+        )
+    }
+
+    fn kind(&self) -> &'static str {
+        match self {
+            Self::Node(_) => "node",
+            Self::JobSecrets => "job",
+            Self::DiscoveryPause(_) => "site",
+            _ => "machine",
+        }
+    }
+
+    fn reason(&self) -> String {
+        let reason = match self {
+            Self::Node(why) => why,
+            Self::OpenInstall => {
+                "it is being installed with the old token and CA; wait, or run `muster machines cancel`"
+            }
+            Self::UnbootedInstall => {
+                "its new OS has not booted, so its agent could not enroll; boot it"
+            }
+            Self::Booting => {
+                "it is booting a system in memory with the old token and CA; wait, or restart it later"
+            }
+            Self::Invitation => {
+                "its command from `muster machines enroll` names the old CA; run it, or `muster agent dismiss`"
+            }
+            Self::SilentAgent => {
+                "its agent does not call, so it gets no new CA; start it, or run `muster agent dismiss`"
+            }
+            Self::OldAgent => "its agent is too old to take a new CA; run `muster agent upload`",
+            Self::AgentLacksCa => "its agent lacks the new CA; wait until its script has ended",
+            Self::OldDiscovery => {
+                "it waits in a discovery system that cannot take a new CA; run `muster media add discovery`, and restart it"
+            }
+            Self::JobSecrets => {
+                "its secrets keep the old keys alive; let it end, or run `muster cluster finalize`"
+            }
+            Self::DiscoveryPause(secs) => {
+                return format!(
+                    "machines that wait in the discovery system need up to {secs} s more to get the new CA"
+                );
+            }
+        };
+        reason.to_owned()
+    }
+}
+
+/// The names of the nodes, machines and jobs, by cause.
+#[derive(Default)]
+pub struct Obstacles(BTreeMap<Cause, Vec<String>>);
+
+impl Obstacles {
+    /// Asks all live nodes. Before a rotation has begun, the list says who would not get its keys now.
+    pub async fn find(cluster: &Cluster, rights: &Rights) -> Self {
+        let next_ca = cluster.read(|state| state.cluster()?.next_ca_sha256());
+        let question = Question::AgentsWithCa {
+            ca_sha256: next_ca.map(|next| next.to_string()).unwrap_or_default(),
+        };
+        let (nodes, answers, sightings) = tokio::join!(
+            cluster.nodes_with_old_keys(),
+            question.ask_live_nodes::<AgentsWithCa>(cluster),
+            unknown_machines::gather(cluster)
+        );
+        let agents = AgentsWithCa::merged(answers.into_iter().flatten());
+        let (mut found, now) = (Self::default(), cluster.now());
+        cluster.read(|state| {
+            for (node, why) in nodes {
+                let name = state.member(node).map(|member| member.name.clone());
+                found.add(Cause::Node(why.to_string()), name.unwrap_or_default());
+            }
+            found.add_machines(state, rights, &agents, now);
+            found.add_discovery(state, rights, &sightings, now);
+            found.add_jobs(state, rights);
+        });
+        found
+    }
+
+    fn add(&mut self, cause: Cause, name: String) {
+        self.0.entry(cause).or_default().push(name);
+    }
+
+    fn add_machines(
+        &mut self,
+        state: &State,
+        rights: &Rights,
+        agents: &AgentsWithCa,
+        now: Timestamp,
+    ) {
+        for machine in state.all::<Machine>() {
+            let cause = cause_of_boot(state, machine, now)
+                .or_else(|| cause_of_agents(state, machine, agents, now));
+            if let Some(cause) = cause {
+                self.add(
+                    cause,
+                    shown(rights.sees(&Target::machine(machine)), &machine.name),
+                );
+            }
+        }
+    }
+
+    /// Machines that are not known yet go by their MACs.
+    fn add_discovery(
+        &mut self,
+        state: &State,
+        rights: &Rights,
+        sightings: &[unknown_machines::Sighting],
+        now: Timestamp,
+    ) {
+        let is_visible = visible::all(rights, ObjectKind::Machine);
+        for sighting in sightings {
+            let bootenv = sighting.booted_within(state, now, BOOT_SECS);
+            if bootenv.is_some_and(|bootenv| starts_agent(state, &bootenv)) {
+                self.add(Cause::Booting, shown(is_visible, sighting.request.mac));
+            }
+        }
+        if state.all::<Medium>().any(is_old_discovery) {
+            for waiting in state.all_discovered().filter(|it| !it.ignored) {
+                self.add(Cause::OldDiscovery, shown(is_visible, waiting.sighting.mac));
+            }
+        }
+        let began = state
+            .cluster()
+            .and_then(|it| Some(it.next_ca.as_ref()?.since));
+        let pause = 3 * report_pause_secs(state.agents());
+        let left = began.map_or(0, |began| pause.saturating_sub(now.secs_since(began)));
+        if left > 0 && state.agents() > 0 {
+            self.add(Cause::DiscoveryPause(left), String::new());
+        }
+    }
+
+    fn add_jobs(&mut self, state: &State, rights: &Rights) {
+        if state.supports(Feature::ResealedJobs) {
+            return;
+        }
+        // A rotation that has begun has its key already.
+        let newest = state.cluster().and_then(|it| Some(it.keyring.last()?.id));
+        let new_key = newest.filter(|_| state.is_rotating_ca());
+        let secrets = state.job_secrets_below(new_key.unwrap_or(u32::MAX));
+        for job in BTreeSet::from_iter(secrets.map(|secret| secret.job)) {
+            self.add(Cause::JobSecrets, shown(rights.sees_job(state, job), job));
+        }
+    }
+
+    /// The names of the obstacles with such a cause.
+    pub fn names(&self, is_meant: impl Fn(&Cause) -> bool) -> Vec<String> {
+        let meant = self.0.iter().filter(|(cause, _)| is_meant(cause));
+        meant.flat_map(|(_, names)| names.clone()).collect()
+    }
+
+    /// One sentence for each such cause, with the first names.
+    pub fn sentences(&self, is_meant: impl Fn(&Cause) -> bool) -> Vec<String> {
+        let sentence = |(cause, names): (&Cause, &Vec<String>)| match cause {
+            Cause::Node(_) | Cause::DiscoveryPause(_) => cause.reason(),
+            _ => {
+                let names = some_of(names.iter().map(|name| format!("`{name}`")), NAMED_MAX);
+                format!("{} {names}: {}", cause.kind(), cause.reason())
+            }
+        };
+        let meant = self.0.iter().filter(|(cause, _)| is_meant(cause));
+        meant.map(sentence).collect()
+    }
+
+    /// All of them, one by one.
+    pub fn list(&self) -> Vec<Obstacle> {
+        let of_cause = |(cause, names): (&Cause, &Vec<String>)| {
+            Vec::from_iter(names.iter().map(|name| Obstacle {
+                kind: cause.kind().to_owned(),
+                name: name.clone(),
+                reason: cause.reason(),
+            }))
+        };
+        self.0.iter().flat_map(of_cause).collect()
+    }
+}
+
+fn shown(is_visible: bool, name: impl ToString) -> String {
+    match is_visible {
+        true => name.to_string(),
+        false => HIDDEN.to_owned(),
+    }
+}
+
+/// A boot script gives a machine a token and the digest of the CA, and nothing renews them.
+fn cause_of_boot(state: &State, machine: &Machine, now: Timestamp) -> Option<Cause> {
+    let admits = |admission| state.admits_agent(machine.uuid, admission, now);
+    if let Some(install) = state.install(machine.uuid) {
+        if install.phase == InstallPhase::Open {
+            return Some(Cause::OpenInstall);
+        }
+        if admits(Admission::Install(install.present())) {
+            return Some(Cause::UnbootedInstall);
+        }
+    }
+    let mut facts = state.timeline(machine.uuid)?.facts.iter();
+    let has_just_booted = facts.any(|fact| {
+        matches!(&fact.step, Step::Script { boots, .. } if *boots == machine.bootenv)
+            && now.secs_since(fact.until.unwrap_or(fact.at)) < BOOT_SECS
+    });
+    (has_just_booted && starts_agent(state, &machine.bootenv) && admits(Admission::Boot))
+        .then_some(Cause::Booting)
+}
+
+/// An agent in memory counts only while it calls. At its next boot, it is given the CA of that time.
+fn cause_of_agents(
+    state: &State,
+    machine: &Machine,
+    heard: &AgentsWithCa,
+    now: Timestamp,
+) -> Option<Cause> {
+    let agents = state.agents_of(machine.uuid)?;
+    if agents.invitation.is_some_and(|(_, end)| now < end) {
+        return Some(Cause::Invitation);
+    }
+    let id = |credential: Credential| AgentId {
+        machine: machine.uuid,
+        credential: credential.hash,
+    };
+    let in_memory = agents.memory.map(id);
+    let in_memory = in_memory.filter(|agent| heard.lacking.contains(agent));
+    let mut known = agents.system.map(id).into_iter().chain(in_memory);
+    known.find_map(|agent| match agent {
+        _ if heard.having.contains(&agent) => None,
+        _ if heard.too_old.contains(&agent) => Some(Cause::OldAgent),
+        _ if !heard.lacking.contains(&agent) => Some(Cause::SilentAgent),
+        _ => state.is_rotating_ca().then_some(Cause::AgentLacksCa),
+    })
+}
+
+fn starts_agent(state: &State, bootenv: &str) -> bool {
+    let system = state
+        .get::<Bootenv>(bootenv)
+        .and_then(|it| it.system.as_deref());
+    system.is_some_and(|system| AGENT_SYSTEMS.contains(&system))
+}
+
+fn is_old_discovery(medium: &Medium) -> bool {
+    let version = medium.version.as_deref().unwrap_or_default();
+    medium.system.as_deref() == Some(DISCOVERY)
+        && OLD_DISCOVERY.iter().any(|old| version.starts_with(old))
+}
