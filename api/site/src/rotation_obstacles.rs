@@ -35,6 +35,8 @@ const HIDDEN: &str = "<hidden>";
 pub enum Cause {
     /// A node does not have the present keys, for this reason.
     Node(String),
+    /// A node has left the cluster with the new keys.
+    ExposedCa,
     /// A machine is being installed.
     OpenInstall,
     /// A machine is installed, and its agent has not enrolled yet.
@@ -78,7 +80,7 @@ impl Cause {
         match self {
             Self::Node(_) => "node",
             Self::JobSecrets => "job",
-            Self::DiscoveryPause(_) => "site",
+            Self::ExposedCa | Self::DiscoveryPause(_) => "site",
             _ => "machine",
         }
     }
@@ -86,6 +88,10 @@ impl Cause {
     fn reason(&self) -> String {
         let reason = match self {
             Self::Node(why) => why,
+            Self::ExposedCa => {
+                "a node has left since this rotation began, and its disk has the new keys; unless that disk is erased, run \
+                 `muster cluster rotate-ca --cancel`, and begin again"
+            }
             Self::OpenInstall => {
                 "it is being installed with the old token and CA; wait, or run `muster machines cancel`"
             }
@@ -107,7 +113,7 @@ impl Cause {
                 "it waits in a discovery system that cannot take a new CA; run `muster media add discovery`, and restart it"
             }
             Self::JobSecrets => {
-                "its secrets keep the old keys alive; let it end, or run `muster cluster finalize`"
+                "its secrets keep the old keys alive; before you rotate, let it end or run `muster cluster finalize`"
             }
             Self::DiscoveryPause(secs) => {
                 return format!(
@@ -141,6 +147,10 @@ impl Obstacles {
             for (node, why) in nodes {
                 let name = state.member(node).map(|member| member.name.clone());
                 found.add(Cause::Node(why.to_string()), name.unwrap_or_default());
+            }
+            let next = state.cluster().and_then(|it| it.next_ca.as_ref());
+            if next.is_some_and(|next| next.is_exposed) {
+                found.add(Cause::ExposedCa, String::new());
             }
             found.add_machines(state, rights, &agents, now);
             found.add_discovery(state, rights, &sightings, now);
@@ -224,7 +234,7 @@ impl Obstacles {
     /// One sentence for each such cause, with the first names.
     pub fn sentences(&self, is_meant: impl Fn(&Cause) -> bool) -> Vec<String> {
         let sentence = |(cause, names): (&Cause, &Vec<String>)| match cause {
-            Cause::Node(_) | Cause::DiscoveryPause(_) => cause.reason(),
+            Cause::Node(_) | Cause::ExposedCa | Cause::DiscoveryPause(_) => cause.reason(),
             _ => {
                 let names = some_of(names.iter().map(|name| format!("`{name}`")), NAMED_MAX);
                 format!("{} {names}: {}", cause.kind(), cause.reason())

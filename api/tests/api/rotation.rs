@@ -45,7 +45,7 @@ async fn with_waiting_job(api: Api) -> Api {
     ]);
     api.apply(&objects).await.expect(200);
     let job = json!({"run": "w", "machines": ["m1"], "params": {"pin": "4711"}});
-    api.post("/api/v1/jobs", &job).await.expect(201);
+    api.post("/api/v1/jobs", &job).await.expect(200);
     api
 }
 

@@ -23,6 +23,14 @@ async fn upload_agent(api: &Api, path: &str, version: &str) {
     assert!(stored.text.contains("sha256"), "{}", stored.text);
 }
 
+async fn add_discovery(api: &Api, version: &str) {
+    let path = format!("discovery/{version}/agent");
+    upload_agent(api, &path, version).await;
+    let medium = json!({"kind": "medium", "name": "discovery", "system": "discovery",
+        "files": {"muster-agent": path}, "facts": {"ipv6": "yes"}});
+    api.apply(&json!([medium])).await.expect(200);
+}
+
 async fn install_pack(api: &Api, name: &str) {
     let pack = Catalog::built_in().unwrap().get(name).cloned().unwrap();
     let order = json!({"content": [pack]});
@@ -35,11 +43,9 @@ async fn install_pack(api: &Api, name: &str) {
 async fn each_step_is_listed_until_it_is_taken() {
     let api = Api::on(Cluster::solo_at(8).await);
     upload_agent(&api, "muster/agent-arm64", "0.7.0").await;
-    upload_agent(&api, "discovery/agent", "0.7.0").await;
-    let medium = json!({"kind": "medium", "name": "discovery", "system": "discovery",
-        "files": {"muster-agent": "discovery/agent"}, "facts": {"ipv6": "yes"}});
+    add_discovery(&api, "0.7.0").await;
     let old_pack = json!({"kind": "content", "name": "discovery", "version": "0.1.0"});
-    api.apply(&json!([medium, old_pack])).await.expect(200);
+    api.apply(&json!([old_pack])).await.expect(200);
     let mut expected = vec![
         "muster cluster finalize",
         "muster content upgrade",
@@ -48,11 +54,12 @@ async fn each_step_is_listed_until_it_is_taken() {
     ];
     assert_eq!(commands(&api).await, expected);
 
-    for path in ["muster/agent-arm64", "discovery/agent"] {
-        upload_agent(&api, path, env!("CARGO_PKG_VERSION")).await;
-        expected.pop();
-        assert_eq!(commands(&api).await, expected);
-    }
+    upload_agent(&api, "muster/agent-arm64", env!("CARGO_PKG_VERSION")).await;
+    expected.pop();
+    assert_eq!(commands(&api).await, expected);
+    add_discovery(&api, env!("CARGO_PKG_VERSION")).await;
+    expected.pop();
+    assert_eq!(commands(&api).await, expected);
     install_pack(&api, "discovery").await;
     assert_eq!(commands(&api).await, ["muster cluster finalize"]);
 }

@@ -54,6 +54,12 @@ pub struct ClusterFacts {
     /// Whether a rotation of the CA has begun, and is not finished.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub rotating_ca: bool,
+    /// Whether keys for secrets are left that a newer one has replaced.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub has_old_keys: bool,
+    /// Whether the node that answers knows that it was removed.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_removed: bool,
     /// Whether no backup was made since the last rotation of the keys or the CA.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub lacks_backup_of_keys: bool,

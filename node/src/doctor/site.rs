@@ -239,6 +239,10 @@ impl Inspector {
                 .map(|node| member(&self.cluster, node))
                 .collect(),
             rotating_ca: self.cluster.read(State::is_rotating_ca),
+            has_old_keys: self
+                .cluster
+                .read(|state| state.cluster().is_some_and(|it| it.keyring.len() > 1)),
+            is_removed: self.cluster.is_removed(),
             lacks_backup_of_keys: self
                 .cluster
                 .read(State::key_change_without_backup)

@@ -156,7 +156,7 @@ features! {
     WakeOnlySteps = 9,
     /// The old CA signs for the new one.
     CaSuccession = 9,
-    /// The end of a rotation is recorded, and whether a backup has followed.
+    /// The end of a rotation is recorded, and whether a backup has followed. So is a removal in the middle of one.
     KeyChanges = 9,
     /// A rotation encrypts the secrets of open jobs again.
     ResealedJobs = 9,

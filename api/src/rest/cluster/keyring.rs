@@ -48,11 +48,14 @@ async fn rotate(
         false => cause.stops_new_key(),
     });
     if !refusals.is_empty() {
-        let detail = format!(
-            "nothing was changed, because a new key makes all tokens of machines invalid, and needs all secrets encrypted \
-             again: {}. With --force, the machines are locked out",
-            refusals.join(". ")
-        );
+        let has_job = !obstacles
+            .names(|cause| *cause == Cause::JobSecrets)
+            .is_empty();
+        let way_out = match has_job {
+            true => "",
+            false => ". A new key makes their tokens invalid; to lock them out, add --force",
+        };
+        let detail = format!("nothing was changed: {}{way_out}", refusals.join(". "));
         return Err(Problem::new(Code::Conflict, detail));
     }
     tracing::info!(actor = caller.access.actor.0, "rotating the keyring");

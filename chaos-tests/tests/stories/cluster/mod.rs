@@ -1,6 +1,6 @@
 //! Nodes join, leave, fail and come back.
 
-mod backup_disk;
+mod backups_and_keys;
 mod chaos;
 mod disk_faults;
 mod diverged;

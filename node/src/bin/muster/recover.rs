@@ -62,7 +62,8 @@ fn warning(loss: &Loss) -> String {
         );
     }
     if loss.is_witness {
-        text.push_str("This node is a witness, so the new cluster has no artifacts: no machine can boot until you upload them again.\n");
+        text.push_str("This node is a witness, so the new cluster has no artifacts: no machine can boot until you upload them again.\n\
+             It becomes a normal node, so start it without --witness (MUSTER_WITNESS).\n");
     }
     if !loss.can_stop_others {
         text.push_str("The file node.key cannot be read, so those nodes will not stop by themselves if they start again.\n");

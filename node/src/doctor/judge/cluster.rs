@@ -14,17 +14,32 @@ pub(super) const MANY: usize = 10;
 
 /// All findings about the cluster. `nodes` says from which subnets relays forward requests.
 pub fn findings(cluster: &ClusterFacts, nodes: &[Node]) -> Vec<Finding> {
+    if cluster.is_removed {
+        return vec![removed()];
+    }
     let mut findings = Vec::new();
     findings.extend(quorum(cluster));
     findings.extend(members(cluster));
     findings.extend(versions(cluster));
     findings.extend(ca_rotation(cluster));
+    findings.extend(old_keys(cluster));
     findings.extend(backup_of_keys(cluster));
     findings.extend(subnets(cluster, nodes));
     findings.extend(objects::findings(cluster));
     findings.extend(artifacts(cluster));
     findings.extend(alerts(cluster));
     findings
+}
+
+/// All else that such a node knows of the cluster is out of date, and would blame healthy nodes.
+fn removed() -> Finding {
+    found(
+        Severity::Error,
+        "quorum",
+        "the node that answered was removed from its cluster, or the cluster was restored without it",
+        "it takes no part any more, and what it shows is out of date",
+        "run `muster doctor` on a member; stop this node, move its data aside, and join it again if you need it",
+    )
 }
 
 fn quorum(cluster: &ClusterFacts) -> Option<Finding> {
@@ -183,6 +198,18 @@ fn ca_rotation(cluster: &ClusterFacts) -> Option<Finding> {
             "a rotation of the CA has begun, and is not finished",
             "nodes and agents still trust the old CA, and so whoever has its key",
             "run `muster cluster rotate-ca`; it names the nodes and agents that lack the new CA",
+        )
+    })
+}
+
+fn old_keys(cluster: &ClusterFacts) -> Option<Finding> {
+    (cluster.has_old_keys && !cluster.rotating_ca).then(|| {
+        found(
+            Severity::Note,
+            "certificate",
+            "a rotation has left older keys for secrets",
+            "whoever has a disk from that time can use them",
+            "run `muster cluster rotate-keys`",
         )
     })
 }

@@ -120,8 +120,8 @@ fn called_by_other_cluster(cluster: &ClusterFacts, node: &Node) -> Option<Findin
             caller.address, caller.cluster
         ),
         "two clusters run side by side: either --found has created this one while the volume with the data was not \
-         mounted, or nodes from before a restore still run",
+         mounted, or nodes from before a restore or a recovery still run",
         "if this cluster is the new and empty one, stop it, remove --found (MUSTER_FOUND), mount the volume and start it \
-         again; after a restore, stop the old nodes",
+         again; after a restore, stop the old nodes; after a recovery, `muster cluster resume` stops them",
     ))
 }

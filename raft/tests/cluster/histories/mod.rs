@@ -40,17 +40,19 @@ fn draw(seed: u64) -> (bool, Vec<Step>) {
     (wants_witness, (0..STEPS).map(|_| next()).collect())
 }
 
+/// Runs the history of a seed. Returns it with its failure, if it has one.
+async fn failure(seed: u64) -> Option<String> {
+    let (wants_witness, steps) = draw(seed);
+    let history = format!("seed {seed}: {steps:?}");
+    let ran = tokio::spawn(async move { run(wants_witness, &steps).await });
+    Some(format!("{history}\n  {}", ran.await.err()?))
+}
+
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
 async fn after_any_history_exactly_one_cluster_leases() {
     let seeds = std::env::var("SEEDS").unwrap_or_else(|_| "20..48".to_owned());
     let (first, end) = seeds.split_once("..").unwrap();
-    let failure = async |seed: u64| {
-        let (wants_witness, steps) = draw(seed);
-        let history = format!("seed {seed}: {steps:?}");
-        let ran = tokio::spawn(async move { run(wants_witness, &steps).await });
-        Some(format!("{history}\n  {}", ran.await.err()?))
-    };
     let seeds = futures::stream::iter(first.parse().unwrap()..end.parse().unwrap());
     let results: Vec<_> = seeds.map(failure).buffer_unordered(AT_ONCE).collect().await;
     let failures = Vec::from_iter(results.into_iter().flatten());

@@ -222,6 +222,9 @@ pub struct NextAuthority {
     /// What [`ClusterIdentity::ca_succession`] becomes when this authority takes over. Since schema 9.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub succession: String,
+    /// Whether a node has left the cluster with its key. Since schema 9.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_exposed: bool,
 }
 
 /// The error for events that are no longer kept.

@@ -52,6 +52,19 @@ impl State {
         change.filter(|change| !change.is_backed_up)
     }
 
+    /// A node leaves. If a rotation is under way, its disk has the new keys too.
+    pub(super) fn expose_next_ca(&mut self) {
+        let cluster = self
+            .cluster()
+            .filter(|_| self.supports(Feature::KeyChanges));
+        if let Some(mut cluster) = cluster.cloned()
+            && let Some(next) = &mut cluster.next_ca
+        {
+            next.is_exposed = true;
+            self.put(RowKey::Cluster, Some(Row::Cluster(cluster)));
+        }
+    }
+
     /// The record of a rotation that ends with the present command.
     pub(super) fn key_change(&self, context: Context<'_>) -> Option<KeyChange> {
         self.supports(Feature::KeyChanges).then_some(KeyChange {
@@ -123,6 +136,7 @@ fn changed(
                 key_sealed: key_sealed.clone(),
                 since: at,
                 succession: succession.clone(),
+                is_exposed: false,
             });
         }
         // It is sent again if its answer was lost.

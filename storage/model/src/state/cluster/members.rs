@@ -199,6 +199,7 @@ impl State {
         };
         self.put(RowKey::Meta, Some(Row::Meta(meta)));
         self.put(RowKey::Member(node), None);
+        self.expose_next_ca();
         self.note_raisable(context.at);
         self.changed(context, Action::Deleted, Subject::Member(member));
         Ok(Effect::Done)

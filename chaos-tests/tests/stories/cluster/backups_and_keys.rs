@@ -1,4 +1,4 @@
-//! Backups on the disk of the data directory, and what follows a rotation.
+//! Backups on the disk of the data directory, and how a rotation ends.
 
 use std::fs;
 
@@ -103,5 +103,34 @@ fn a_rotation_ends_with_a_finding_or_with_a_scheduled_backup() -> Result<()> {
             .ok()?;
         ensure!(fs::read_to_string(node.data_dir().join("ca.pem"))? == ca);
         Ok(())
+    })
+}
+
+#[test]
+#[ignore = "needs the lab"]
+fn a_rotation_is_not_finished_with_a_ca_that_a_removed_node_has() -> Result<()> {
+    let cluster = Cluster::found(3)?;
+    with_logs(&cluster, || {
+        let (node, lost) = (cluster.node(0), cluster.node(2));
+        let rotate = |flag: &str| node.cli(&["cluster", "rotate-ca", "--wait", "0s", flag]);
+        rotate("--prepare")?.ok()?;
+        lost.kill()?;
+        node.cli(&["cluster", "remove", "n3"])?.ok()?;
+        let refused = rotate("--yes")?;
+        ensure!(
+            refused.code != 0 && refused.stderr.contains("--cancel"),
+            "{refused:?}"
+        );
+        rotate("--cancel")?.ok()?;
+        rotate("--yes")?.ok()?;
+
+        lost.start()?;
+        wait_until("doctor to name only the removal", TIMEOUT, || {
+            let doctor = lost.cli(&["doctor"])?.stdout;
+            Ok(
+                (doctor.contains("was removed") && !doctor.contains("cluster replace"))
+                    .then_some(()),
+            )
+        })
     })
 }
