@@ -9,6 +9,7 @@ mod client_limit;
 mod header_timeout;
 mod limited_body;
 mod linger;
+mod plain_http;
 
 pub use balancers::client_address;
 pub(crate) use client_limit::REFUSED;
@@ -183,6 +184,10 @@ async fn handshake(
         if client_permit.is_none() {
             return Ok(None);
         }
+    }
+    if plain_http::is_spoken(&stream).await? {
+        plain_http::refuse(stream).await?;
+        return Err(io::Error::other("the client speaks plain HTTP"));
     }
     let linger = Linger::default();
     known.insert(linger.clone());

@@ -12,7 +12,10 @@ shift
 form=$(chaos-tests/scripts/demo-form.sh "${FORM:-}" 2>/dev/null)
 download=
 if [ "$form" = emulated ]; then
-    { deploy/build/setup.sh demo && chaos-tests/scripts/boot-payload.sh; } &
+    {
+        deploy/build/setup.sh demo && chaos-tests/scripts/boot-payload.sh && chaos-tests/scripts/small-disk-image.sh &&
+            deploy/media/installer.sh --virtual "${XDG_CACHE_HOME:-$HOME/.cache}/muster/installer-virtual"
+    } &
     download=$!
 fi
 

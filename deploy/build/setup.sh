@@ -39,6 +39,14 @@ demo=(
     ipxe            # first-stage loaders: undionly.kpxe, snponly.efi, ipxe.efi
     ipxe-qemu       # the PXE ROM of an emulated network card
     ovmf            # UEFI firmware
+    e2fsprogs       # make the small disk image that a machine installs
+    dosfstools
+    mtools
+    binutils
+    openssh-client  # makes the key that the machine gets
+    grub-common     # makes boot loaders: another one for networks, and those of images that are installed
+    grub-efi-amd64-bin # the parts of such boot loaders
+    grub-pc-bin
 )
 gate=(
     "${simulated[@]}"
@@ -94,9 +102,6 @@ suites=(
     tcpdump         # captures what they answer
     bind9-dnsutils  # dig
     bind9           # takes the DNS updates of a zone
-    grub-common     # makes boot loaders: another one for networks, and those of images that are installed
-    grub-efi-amd64-bin # the parts of such boot loaders
-    grub-pc-bin
     fdisk           # partitions an image of the tests
     squashfs-tools  # packs the rescue system
     kmod            # lists its drivers, for arm64
@@ -117,9 +122,6 @@ try_os=(
     dosfstools
     mtools
     fdisk
-    grub-common
-    grub-efi-amd64-bin
-    grub-pc-bin
     squashfs-tools
     zstd
 )

@@ -66,3 +66,9 @@ fn ip_of(socket: Option<SockaddrStorage>) -> Option<IpAddr> {
     let v4 = socket?.as_sockaddr_in().map(|v4| v4.ip().into());
     v4.or(socket?.as_sockaddr_in6().map(|v6| v6.ip().into()))
 }
+
+/// Whether this host has an address now. In doubt it has.
+pub fn is_own_address(address: std::net::IpAddr) -> bool {
+    let bound = std::net::UdpSocket::bind((address, 0));
+    !bound.is_err_and(|error| error.kind() == std::io::ErrorKind::AddrNotAvailable)
+}

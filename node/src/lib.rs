@@ -17,6 +17,7 @@ mod gossip;
 pub mod minority;
 pub mod notify;
 pub mod peers;
+pub mod ports;
 pub mod ra;
 pub mod reachability;
 pub mod recent_log;

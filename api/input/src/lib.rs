@@ -17,6 +17,7 @@ mod rules;
 pub mod secrets;
 mod shape;
 mod steps;
+pub mod user_data;
 pub mod yaml;
 
 pub use coercion::{Empty, fit_object, required, shapes, typed};

@@ -1,6 +1,7 @@
 //! What `boot explain`, `leases why` and installs say about DHCP: that it sends a machine to another boot server, why a
 //! client got no boot file, and who holds the reservation of a switch port.
 
+mod name_servers;
 mod redirect;
 
 use std::net::Ipv4Addr;
@@ -17,7 +18,7 @@ use crate::prepare::Warning;
 use crate::visible;
 pub use redirect::{Redirect, redirects};
 
-/// The warnings for an install with this bootenv, if DHCP does not send the machine to this cluster.
+/// The warnings for an install with this bootenv, if DHCP does not send the machine to this cluster, or lacks DNS servers.
 pub fn before_install(
     cluster: &Cluster,
     rights: &Rights,
@@ -39,13 +40,15 @@ pub fn of_install(
     machine: &Machine,
     bootenv: &str,
 ) -> Vec<Warning> {
-    let warning = |redirect: &Redirect| Warning {
+    let warning = |text| Warning {
         kind: ObjectKind::Machine,
         key: machine.name.clone(),
-        text: redirect.note(rights).text,
+        text,
     };
     let redirects = redirects(state, &machine.macs, Some(bootenv));
-    redirects.iter().map(warning).collect()
+    let of_dns = name_servers::missing(state, machine, bootenv).filter(|_| visible::site(rights));
+    let texts = redirects.iter().map(|redirect| redirect.note(rights).text);
+    texts.chain(of_dns).map(warning).collect()
 }
 
 /// The client of a lease, as far as the lease describes it.

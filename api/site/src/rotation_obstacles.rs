@@ -12,7 +12,7 @@ use muster_storage::{Feature, State, Timestamp};
 use muster_types::agent::report_pause_secs;
 use muster_types::cluster::Obstacle;
 
-use crate::ca_rotation::{AgentId, AgentsWithCa};
+use crate::agents_with_ca::{AgentId, AgentsWithCa};
 use crate::node::Question;
 use crate::{unknown_machines, visible};
 

@@ -5,6 +5,7 @@
 
 mod certificate;
 mod claims;
+mod disk_words;
 mod hardware;
 mod health;
 mod ipv6;
@@ -16,7 +17,7 @@ mod status_flag;
 mod storage;
 
 pub use claims::{pool_usage, pooled};
-pub use hardware::{discovered, inventory, power};
+pub use hardware::{discovered, inventory, inventory_with_notes, power};
 pub use health::{firmware, health};
 pub use ipv6::{addresses6, dhcp6_answers};
 pub use jobs::{check_fetch, job, job_machine, shown_phase, skipped_machine};
@@ -221,6 +222,10 @@ pub fn install(state: &State, install: &Install) -> machines::Install {
         uuid: install.machine.to_string(),
         order: install.order.0,
         bootenv: install.bootenv.clone(),
+        title: state
+            .medium_of_install(install)
+            .filter(|_| install.is_active())
+            .and_then(|medium| Some(medium.title()?.to_owned())),
         phase: install.phase.into(),
         attempt: install.attempt,
         attempts: install.attempts,

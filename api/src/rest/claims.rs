@@ -1,7 +1,7 @@
 //! Who holds which machines, and their releases.
 
 mod changes;
-mod inputs;
+pub mod inputs;
 pub mod order;
 pub mod pools;
 mod rebuild;

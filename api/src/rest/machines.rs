@@ -10,6 +10,7 @@ pub mod discovered;
 pub mod health;
 pub mod hosts;
 pub mod import;
+pub mod install_inputs;
 pub mod installs;
 pub mod interfaces;
 pub mod marks;

@@ -107,3 +107,25 @@ async fn it_needs_the_permissions_to_write_and_to_install() {
             .expect(status);
     }
 }
+
+#[tokio::test]
+async fn a_mirror_with_a_host_name_needs_dns_servers() {
+    let api = site().await;
+    let objects = json!([
+        {"kind": "medium", "name": "os", "system": "os", "files": {"k": "vmlinuz"}, "boot": {"kernel": "k"}, "mirror": "http://mirror.example.org/os"},
+        {"kind": "bootenv", "name": "os", "system": "os", "installs": true},
+    ]);
+    api.apply(&objects).await.expect(200);
+    for (servers, warns) in [(json!([]), true), (json!(["10.77.0.1"]), false)] {
+        api.patch("/api/v1/subnets/lab", &json!({"dns_servers": servers}))
+            .await
+            .expect(200);
+        let answer = api
+            .post("/api/v1/machines/m1/install", &json!({"bootenv": "os"}))
+            .await
+            .expect(201)
+            .text;
+        assert_eq!(answer.contains("has no DNS servers"), warns, "{answer}");
+        api.delete("/api/v1/machines/m1/install").await.expect(204);
+    }
+}

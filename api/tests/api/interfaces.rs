@@ -226,6 +226,77 @@ async fn the_change_of_a_mac_says_what_still_has_the_old_one() {
     api.lease(2, 50).await;
 }
 
+async fn patch_text(api: &Api, path: &str, fields: Value) -> String {
+    api.patch(&format!("/api/v1/{path}"), &fields)
+        .await
+        .expect(200)
+        .text
+}
+
+#[tokio::test]
+async fn a_mac_that_is_removed_in_a_second_step_is_named_until_the_network_is_corrected() {
+    let api = Api::with_machines(1).await;
+    let network = |number| {
+        with_network(
+            json!({"ethernets": {"lan": {"match": {"macaddress": mac(number)}, "dhcp4": true}}}),
+        )
+    };
+    api.change("m1", network(1)).await;
+    let stale = format!("`network` still has the MAC {}", mac(1));
+    for (fields, warns, dangles) in [
+        (json!({"macs": [mac(1), mac(2)]}), false, false),
+        (json!({"macs": [mac(2)]}), true, true),
+        (json!({"description": "later"}), false, true),
+        (network(2), false, false),
+    ] {
+        let answer = patch_text(&api, "machines/m1", fields).await;
+        assert_eq!(
+            answer.matches(&stale).count(),
+            usize::from(warns),
+            "{answer}"
+        );
+        let for_doctor = api.cluster.read(|state| {
+            muster_site::machine_references::dangling(state, state.machine("m1").unwrap())
+        });
+        assert_eq!(
+            for_doctor.concat().contains(&stale),
+            dangles,
+            "{for_doctor:?}"
+        );
+    }
+}
+
+#[tokio::test]
+async fn no_single_mac_is_advised_if_several_are_replaced() {
+    let api = Api::with_machines(1).await;
+    api.change("m1", json!({"macs": [mac(1), mac(2)]})).await;
+    let reservation = |number| json!({"kind": "reservation", "address": format!("10.77.0.5{number}"), "mac": mac(number)});
+    api.apply(&json!([reservation(1), reservation(2)]))
+        .await
+        .expect(200);
+    let answer = patch_text(&api, "machines/m1", json!({"macs": [mac(3), mac(4)]})).await;
+    assert_eq!(answer.matches("NEW_MAC").count(), 2, "{answer}");
+}
+
+#[tokio::test]
+async fn a_reservation_outside_all_subnets_gives_way_to_a_lease() {
+    let api = Api::with_machines(1).await;
+    let reservation = json!([{"kind": "reservation", "address": "10.77.0.250", "machine": "m1"}]);
+    api.apply(&reservation).await.expect(200);
+    patch_text(
+        &api,
+        "subnets/lab",
+        json!({"cidr": "10.77.0.0/25", "pools": ["10.77.0.100-10.77.0.120"]}),
+    )
+    .await;
+    api.lease(1, 100).await;
+    let addresses = api.cluster.read(|state| {
+        let all = state.machine_addresses(state.machine("m1").unwrap(), api.cluster.now());
+        Vec::from_iter(all.iter().map(|found| found.address.to_string()))
+    });
+    assert_eq!(addresses, ["10.77.0.100"]);
+}
+
 #[tokio::test]
 async fn a_team_cannot_reserve_the_static_address_of_another_machine() {
     let api = Api::with_machines(2).await;

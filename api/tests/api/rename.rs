@@ -57,6 +57,19 @@ async fn a_renamed_machine_keeps_its_uuid_and_its_reservation() {
 }
 
 #[tokio::test]
+async fn a_rename_names_the_reservation_that_has_the_old_name() {
+    let api = Api::with_machines(1).await;
+    let reservation =
+        json!({"kind": "reservation", "address": "10.77.0.50", "machine": "m1", "name": "m1"});
+    api.apply(&json!([reservation])).await.expect(200);
+    let answer = rename(&api, "m1", "db1").await.expect(200).text;
+    assert!(
+        answer.contains("reservation `10.77.0.50` names this machine as `m1`"),
+        "{answer}"
+    );
+}
+
+#[tokio::test]
 async fn secrets_and_the_bmc_password_open_after_a_rename() {
     let api = Api::with_machines(1).await;
     let bmc = json!({"address": "ipmi://127.0.0.1:9", "user": "root", "password": "green-herons"});

@@ -31,12 +31,15 @@ async fn add_discovery(api: &Api, version: &str) {
     api.apply(&json!([medium])).await.expect(200);
 }
 
-async fn install_pack(api: &Api, name: &str) {
-    let pack = Catalog::built_in().unwrap().get(name).cloned().unwrap();
-    let order = json!({"content": [pack]});
-    api.post("/api/v1/content/install", &order)
-        .await
-        .expect(200);
+/// Installs built-in packs as far as schema 8 can store them.
+async fn install_packs(api: &Api, names: &[&str]) {
+    let catalog = Catalog::built_in().unwrap();
+    let mut packs = Vec::from_iter(names.iter().map(|name| catalog.get(name).cloned().unwrap()));
+    for pack in &mut packs {
+        pack.fit_schema_8();
+    }
+    let order = json!({"content": packs});
+    api.post("/api/v1/apply/content", &order).await.expect(200);
 }
 
 #[tokio::test]
@@ -60,6 +63,6 @@ async fn each_step_is_listed_until_it_is_taken() {
     add_discovery(&api, env!("CARGO_PKG_VERSION")).await;
     expected.pop();
     assert_eq!(commands(&api).await, expected);
-    install_pack(&api, "discovery").await;
+    install_packs(&api, &["common", "discovery"]).await;
     assert_eq!(commands(&api).await, ["muster cluster finalize"]);
 }

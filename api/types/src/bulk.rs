@@ -119,6 +119,13 @@ pub struct InstallAll {
     /// so the call can be repeated. Default: a new name for each call.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub batch: Option<String>,
+    /// Public SSH keys that can log in. They become the param `ssh_authorized_keys` of each machine. This needs the permission `write`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub ssh_keys: Vec<String>,
+    /// User data for the OS: text, base64, or gzip in base64. It becomes the param `user-data` of each machine, and is stored as a
+    /// secret. This needs the permission `write`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub user_data: Option<String>,
 }
 
 /// A request to power many machines on or off.

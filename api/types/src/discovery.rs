@@ -119,6 +119,8 @@ answers! {
         pub machine: String = "m7",
         /// Its MACs.
         pub macs: Vec<String> = [MAC],
+        /// What still has a MAC that the machine has lost.
+        pub warnings?: Vec<String> = ["machine `m7`: its param `network` still has a MAC that it has lost"],
     }
 
     /// How many former MACs and serials the site remembers.
@@ -156,6 +158,8 @@ answers! {
         pub hardware: Hardware,
         /// When it said so.
         pub seen_at: Time,
+        /// For each of its disks, in their order: what is known of the data on it, for people.
+        pub disk_notes?: Vec<String> = ["no data found 3 days ago"],
         /// When the last change was noticed.
         pub changed_at: Option<Time>,
         /// The last changes, the oldest first.

@@ -83,6 +83,9 @@ pub const DISK: &str = "disk";
 /// What is on each of its disks.
 pub const DISKS: &str = "disks";
 
+/// The public SSH host keys of its OS.
+pub const HOST_KEYS: &str = "host_keys";
+
 /// Set while it is in maintenance.
 pub const MAINTENANCE: &str = "maintenance";
 
@@ -91,7 +94,7 @@ pub const RETIRED: &str = "retired";
 
 /// Fields of a machine that follow from its leases, its install and what it reports. Answers have them only on request,
 /// so that they neither change an ETag nor get into a file.
-pub const DERIVED: [(&str, &str); 17] = [
+pub const DERIVED: [(&str, &str); 18] = [
     (
         "address",
         "The address that its name stands for: a leased one, or else a reserved one",
@@ -133,6 +136,10 @@ pub const DERIVED: [(&str, &str); 17] = [
     (
         DISKS,
         "What is on each disk that an install or an erase has had",
+    ),
+    (
+        HOST_KEYS,
+        "The public SSH host keys that its OS has reported after its install",
     ),
     (MAINTENANCE, "Set while it is in maintenance"),
     (RETIRED, "Set if it is retired"),

@@ -104,6 +104,12 @@ answers! {
         pub contents: DiskContents,
         /// The bootenv whose installer has written it.
         pub bootenv: Option<String> = "debian",
+        /// What people call its OS, if the name of the bootenv does not say it.
+        pub title?: Option<String> = "Debian 12",
+        /// The medium from which its OS was installed.
+        pub medium?: Option<String> = "image",
+        /// The version that the medium had then.
+        pub medium_version?: Option<String> = "12.9",
         /// Since when.
         pub since: Option<Time>,
     }
@@ -116,6 +122,8 @@ answers! {
         pub contents: SingleDiskContents,
         /// The bootenv whose installer has written it.
         pub bootenv: Option<String> = "debian",
+        /// What people call its OS, if the name of the bootenv does not say it.
+        pub title?: Option<String> = "Debian 12",
         /// Since when.
         pub since: Option<Time>,
         /// Whether the last install has chosen it for the OS.

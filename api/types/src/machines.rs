@@ -130,6 +130,13 @@ pub struct InstallOrder {
     /// existing machine must have all of them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub macs: Vec<Mac>,
+    /// Public SSH keys that can log in. They become the param `ssh_authorized_keys` of the machine. This needs the permission `write`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub ssh_keys: Vec<String>,
+    /// User data for the OS: text, base64, or gzip in base64. It becomes the param `user-data` of the machine, and is stored as a
+    /// secret. This needs the permission `write`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub user_data: Option<String>,
 }
 
 /// A request to lock a machine.
@@ -306,6 +313,8 @@ answers! {
         pub order: u64 = REVISION,
         /// The bootenv that installs the machine.
         pub bootenv: String = "debian",
+        /// Until it ends: what people call the OS, if the name of the bootenv does not say it.
+        pub title?: Option<String> = "Debian 12",
         /// How far the install has come.
         pub phase: Phase,
         /// The number of the present attempt, or 0 before the first.

@@ -46,5 +46,7 @@ answers! {
         pub action: Option<DiskAction>,
         /// The model and serial of a disk, or its selector if it is not known.
         pub about: Option<String> = "SAMSUNG MZQL2960HCJR, serial S4EVNX0N",
+        /// As `about`, in words for people.
+        pub description?: Option<String> = "a disk of at most 1 TB",
     }
 }

@@ -13,7 +13,7 @@ use muster_chaos::lab::{self, content};
 use crate::story::{Story, come_back, kill_leader};
 
 /// An emulated machine beside three nodes on two cores takes half a minute; a busy host, longer.
-const BOOT: Duration = Duration::from_secs(300);
+pub const BOOT: Duration = Duration::from_secs(300);
 
 /// Megabits a second. The kernel of 14 MB then takes six seconds, long enough to interrupt.
 const SLOW: u32 = 20;
@@ -39,7 +39,7 @@ pub const M2: Plan = Plan {
     color: "green",
 };
 
-/// Machines boot by BIOS and UEFI, then one while the leader dies.
+/// Machines boot by BIOS and UEFI, then one while the leader dies. The last one is installed.
 pub fn provision(story: &mut Story, cluster: &Cluster) -> Result<()> {
     let payload = Payload::assemble()?;
     story.chapter("What to boot, by the command line");
@@ -64,7 +64,8 @@ pub fn provision(story: &mut Story, cluster: &Cluster) -> Result<()> {
     boot(story, cluster, &M1)?;
     boot(story, cluster, &M2)?;
     let dead = lose_the_leader(story, cluster)?;
-    come_back(story, cluster, dead)
+    come_back(story, cluster, dead)?;
+    crate::install::run(story, cluster)
 }
 
 /// A machine boots and nothing breaks.

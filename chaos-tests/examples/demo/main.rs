@@ -4,6 +4,7 @@
 //! [`emulated`] or [`simulated`]; `chaos-tests/scripts/demo-form.sh` says which of the two a host can run.
 
 mod emulated;
+mod install;
 mod keep;
 mod simulated;
 mod story;

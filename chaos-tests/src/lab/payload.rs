@@ -75,6 +75,19 @@ pub fn small_image() -> Result<PathBuf> {
     Ok(assemble("disk", &["disk.img.gz"])?.join("disk.img.gz"))
 }
 
+/// Fills a new folder as `muster media add image` would: with the small image, and the installer for virtual machines.
+pub fn write_small_medium(folder: &std::path::Path) -> Result<()> {
+    let installer = Installer::assemble()?;
+    std::fs::create_dir(folder)?;
+    std::fs::copy(installer.kernel(), folder.join("vmlinuz"))?;
+    std::fs::copy(installer.initrd(), folder.join("initrd.img"))?;
+    std::fs::copy(small_image()?, folder.join("disk.img.gz"))?;
+    Ok(std::fs::write(
+        folder.join("about.txt"),
+        "version: lab\nipv6: yes\n",
+    )?)
+}
+
 /// A disk image with Debian, which takes minutes the first time.
 pub fn debian_image() -> Result<PathBuf> {
     Ok(assemble("debian", &["debian.img.gz"])?.join("debian.img.gz"))

@@ -10,7 +10,7 @@ kernel_args: >-
   {% else -%}
   muster.image=/media/{{ medium.name }}/disk.img.gz
   muster.urls={{ machine.urls | join(sep=",") }} muster.token={{ machine.token }} muster.script=choose-disk.sh
-  muster.seed=meta-data,user-data,{{ "" if medium.facts.suite else "seed/vendor-data," }}{{ "" if params.network or params["network-hook"] else "var/lib/cloud/seed/nocloud/" }}network-config
+  muster.seed=meta-data,user-data,seed/vendor-data,{{ "" if params.network or params["network-hook"] else "var/lib/cloud/seed/nocloud/" }}network-config
   {% if medium.facts.suite %}muster.files=boot/grub/grub.cfg {% endif -%}
   {% endif -%}
   {% include "common/initrd-args" %}

@@ -17,7 +17,13 @@ impl Cli {
         let matches = root.try_get_matches_from_mut(std::env::args_os());
         let matches = matches.unwrap_or_else(|error| match error.kind() {
             DisplayHelp | DisplayHelpOnMissingArgumentOrSubcommand => {
-                help::command(None).get_matches()
+                let is_short = std::env::args_os().skip(1).all(|word| word == "-h");
+                if is_short {
+                    help::short_command()
+                } else {
+                    help::command(None)
+                }
+                .get_matches()
             }
             _ => with_tip(&root, error).exit(),
         });

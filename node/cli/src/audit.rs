@@ -119,6 +119,7 @@ async fn list(context: &Context, filter: Filter, limit: Option<u64>) -> Result<(
     };
     let left_out = pages(context, filter.query(Order::Newest)?, limit, collect).await?;
     entries.reverse();
+    crate::actors::name_machines(context, &mut entries).await;
     match context.printer.for_programs() {
         true => context.printer.list(entries, &[])?,
         false => table::print(context.printer, &read::<Vec<_>>(&entries.into())?)?,

@@ -93,7 +93,7 @@ pub enum ClusterCommand {
     /// The tokens of all machines become invalid. So the command is refused while a machine is being
     /// installed, or has not booted its new OS with the agent. `rotate-ca` does all this too.
     RotateKeys {
-        /// Go on despite such machines. They must be installed again.
+        /// Go on although machines still need their tokens. They must be installed again.
         #[arg(long)]
         force: bool,
     },

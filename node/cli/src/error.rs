@@ -37,6 +37,9 @@ pub enum Error {
     /// The condition of `wait` was not met in time.
     #[error("{0}")]
     TimedOut(String),
+    /// Somebody has pressed Ctrl-C during a wait.
+    #[error("{0}")]
+    Interrupted(String),
     /// Nothing has failed, but a job runs without some of its machines.
     #[error("{0}")]
     Skipped(String),
@@ -85,6 +88,8 @@ impl Error {
             Self::PartlyDone(_) => 6,
             Self::TimedOut(_) => 7,
             Self::Skipped(_) => 8,
+            // As a shell reports a program that SIGINT has ended.
+            Self::Interrupted(_) => 130,
             Self::Api(ClientError::Problem { .. } | ClientError::OlderNode(_))
             | Self::Api(ClientError::Unreadable(_))
             | Self::Failed(_)

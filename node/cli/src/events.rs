@@ -43,7 +43,8 @@ pub async fn run(context: &Context, verb: EventVerb) -> Result<(), Error> {
                 }
                 call = call.query("kind", kind);
             }
-            let items = pages(context, call, after.map(|after| after.to_string())).await?;
+            let mut items = pages(context, call, after.map(|after| after.to_string())).await?;
+            crate::actors::name_machines(context, &mut items).await;
             context.printer.list(items, columns("events"))
         }
     }

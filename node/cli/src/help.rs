@@ -31,7 +31,7 @@ const FIRST: &[(HelpGroup, &[&str])] = &[
 /// The commands of `muster machines` under their headings.
 #[rustfmt::skip]
 const OF_MACHINES: &[(&str, &[&str])] = &[
-    ("Look", &["list", "describe", "get", "hardware", "interfaces", "storage", "params", "secrets", "labelled", "watch", "wait"]),
+    ("Look", &["list", "describe", "get", "hardware", "interfaces", "storage", "params", "secrets", "known-hosts", "labelled", "watch", "wait"]),
     ("Add and change", &["add", "import", "create", "apply", "edit", "patch", "label", "rename", "enroll"]),
     ("Install and boot", &["install", "cancel", "boot", "timeline", "report", "boots"]),
     ("Use the BMC", &["power", "console", "health", "locate", "bios", "firmware", "bmc"]),
@@ -39,6 +39,66 @@ const OF_MACHINES: &[(&str, &[&str])] = &[
     ("Share in pools", &["pools", "claims", "offer", "withdraw", "claim", "extend", "transfer", "rebuild", "release"]),
     ("Protect and retire", &["lock", "unlock", "maintenance", "retire", "delete", "deleted", "purge-secrets"]),
 ];
+
+/// The commands that most people need most days, with what they do.
+#[rustfmt::skip]
+const EVERY_DAY: [(&str, &str); 10] = [
+    ("status", "Show the site, and what to do next"),
+    ("doctor", "Find out what is wrong"),
+    ("apply -f FILE", "Apply a site file"),
+    ("media add OS", "Add an OS to install"),
+    ("params set NAME VALUE", "Set a param for installs"),
+    ("machines list", "List the machines"),
+    ("machines describe NAME", "Sum up a machine"),
+    ("machines install NAME --bootenv OS --wait", "Install a machine"),
+    ("machines power on NAME", "Power it on through its BMC"),
+    ("machines console NAME", "Open its serial console"),
+];
+
+/// The columns of the short help.
+const SHORT_WIDTH: usize = 80;
+
+fn every_day() -> String {
+    let width = EVERY_DAY
+        .iter()
+        .map(|(command, _)| command.len())
+        .max()
+        .unwrap_or(0);
+    let lines = EVERY_DAY.map(|(command, about)| format!("  {command:width$}  {about}\n"));
+    format!("{}\n{}", heading("Every day"), lines.concat())
+}
+
+/// The command line with the help of `muster -h`, which fits on one screen: it only names the other commands.
+pub fn short_command() -> Command {
+    let groups = groups();
+    let indent = groups
+        .iter()
+        .map(|(title, _)| title.len())
+        .max()
+        .unwrap_or(0)
+        + 3;
+    let mut names = String::new();
+    for (title, commands) in groups {
+        let mut line = format!("{:indent$}", format!("  {title}"));
+        for command in commands {
+            if line.len() + 1 + command.len() > SHORT_WIDTH {
+                let _ = writeln!(
+                    names,
+                    "{}",
+                    std::mem::replace(&mut line, " ".repeat(indent))
+                );
+            }
+            let _ = write!(line, " {command}");
+        }
+        let _ = writeln!(names, "{line}");
+    }
+    command(None).help_template(format!(
+        "{{about}}\n\n{{usage-heading}} {{usage}}\n\n{}\n{}\n{names}\n\
+         `muster --help` describes all commands and flags, and `muster COMMAND -h` one.\n",
+        every_day(),
+        heading("All commands")
+    ))
+}
 
 /// The commands by task, under their headings.
 pub fn groups() -> Vec<(&'static str, Vec<&'static str>)> {
@@ -67,7 +127,8 @@ pub fn command(width: Option<usize>) -> Command {
         names.join(", ")
     );
     let template = format!(
-        "{{about-with-newline}}\n{{usage-heading}} {{usage}}\n{}\n{{all-args}}",
+        "{{about-with-newline}}\n{{usage-heading}} {{usage}}\n\n{}{}\n{{all-args}}",
+        every_day(),
         listing(&root, &groups(), width)
     );
     let root = root

@@ -109,6 +109,7 @@ pub async fn list(context: &Context, options: HistoryOptions) -> Result<(), Erro
     if context.printer.for_programs() {
         return context.printer.list(versions, &[]);
     }
+    crate::actors::name_machines(context, &mut versions).await;
     let mut versions: Vec<ObjectVersion> = read(&versions.into())?;
     for version in &mut versions {
         let login = version

@@ -6,6 +6,7 @@
 #[macro_use]
 mod terminal;
 
+mod actors;
 mod ansible;
 mod arguments;
 mod artifacts;

@@ -19,7 +19,9 @@ mod health;
 mod import;
 mod install;
 mod interfaces;
+mod known_hosts;
 mod lifecycle;
+mod os_inputs;
 mod pools;
 mod power;
 mod rebuild;
@@ -50,6 +52,10 @@ pub enum MachineVerb {
     Object(Verb),
     /// Sum up machines: status, OS, addresses, hardware, power, health, use and last steps.
     Describe(Machines),
+    /// Print the SSH host keys that machines have reported, as lines for `known_hosts`.
+    ///
+    /// An OS reports its public keys at its first boot after an install. Without names, it prints those of all machines.
+    KnownHosts(known_hosts::KnownHostsOptions),
     /// Add a machine by its name and MAC. It boots from its disk until you install it.
     Add(add::AddOptions),
     /// Rename a machine. It keeps its UUID, secrets, claim, agent, reservations and history.
@@ -236,6 +242,7 @@ pub async fn run(context: &Context, verb: MachineVerb) -> Result<(), Error> {
         MachineVerb::Release(options) => release::run(context, options).await,
         MachineVerb::Claims(options) => pools::claims(context, options).await,
         MachineVerb::Pools => pools::usage(context).await,
+        MachineVerb::KnownHosts(options) => known_hosts::run(context, options).await,
         MachineVerb::Describe(machines) => describe::run(context, &machines).await,
         MachineVerb::Interfaces(machines) => interfaces::run(context, &machines).await,
         MachineVerb::Storage(machines) => storage::run(context, &machines).await,

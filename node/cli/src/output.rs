@@ -1,6 +1,7 @@
 //! Printing answers: tables for people, JSON and YAML for programs.
 
 pub(crate) mod cells;
+pub mod grouped;
 mod sheet;
 pub mod style;
 pub(crate) mod table;

@@ -64,9 +64,11 @@ impl Overview {
     }
 
     pub fn reason(&self) -> Option<&str> {
-        self.status_reason
-            .as_deref()
-            .or_else(|| self.install.as_ref()?.why.as_deref())
+        match self.status_reason.as_ref() {
+            Some(reason) if Some(reason) == self.installed_os() => self.os().map(String::as_str),
+            Some(reason) => Some(reason),
+            None => self.install.as_ref()?.why.as_deref(),
+        }
     }
 
     pub fn status_with_reason(&self) -> String {
@@ -96,6 +98,10 @@ impl Overview {
 
     fn is(&self, status: MachineStatus) -> bool {
         self.status() == status.word()
+    }
+
+    pub fn is_late(&self) -> bool {
+        self.status_flag == Some(StatusFlag::Late)
     }
 
     pub fn has_failed(&self) -> bool {
@@ -135,10 +141,13 @@ impl Overview {
             .filter(|install| install.ended_at.is_none())
     }
 
-    /// The OS that it has, or else the one that it is getting.
-    fn os(&self) -> Option<&String> {
-        self.installed_os()
-            .or(self.open_install().map(|install| &install.bootenv))
+    /// What people call the OS that it has, or else the one that it is getting.
+    pub fn os(&self) -> Option<&String> {
+        let title = self.disk.as_ref().and_then(|disk| disk.title.as_ref());
+        let installed = self.installed_os().map(|bootenv| title.unwrap_or(bootenv));
+        installed.or(self
+            .open_install()
+            .map(|install| install.title.as_ref().unwrap_or(&install.bootenv)))
     }
 
     /// Whether the user may read only some of its fields. An empty one then says nothing.
@@ -149,7 +158,8 @@ impl Overview {
     /// What needs attention, and who uses it.
     fn notes(&self) -> String {
         let has_unusual_install = self.open_install().is_some_and(|install| {
-            Some(&install.bootenv) != self.os() || install.suspended == Some(true)
+            self.installed_os().is_some_and(|os| *os != install.bootenv)
+                || install.suspended == Some(true)
         });
         let needs_reason = has_unusual_install
             || self.has_failed()

@@ -6,8 +6,8 @@ use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
 use muster_client::{Call, Error as ClientError};
-use muster_model::ObjectKind;
 use muster_model::state::GLOBAL;
+use muster_model::{HIDDEN, MachineClaim, ObjectKind};
 use muster_types::headers::JSON_PATCH;
 use muster_types::machines::GET_MACHINE_PARAMS;
 use muster_types::nearest::nearest;
@@ -174,9 +174,22 @@ impl Place {
         if !may_read {
             return Ok(Value::Null);
         }
+        if self.name == MachineClaim::USER_DATA {
+            if self
+                .own_value(context)
+                .await
+                .is_none_or(|value| value != HIDDEN)
+            {
+                eprintln!(
+                    "muster: this user data is not stored as a secret; that of `muster machines install --user-data-file` is"
+                );
+            }
+            return Ok(Value::Null);
+        }
         if let Some(meant) = nearest(&self.name, GUARDED_NAMES.split_whitespace())
             && !self.force
-            && !self.is_set(context).await
+            // If it is set already, its name is no typo.
+            && self.own_value(context).await.is_none()
         {
             return Err(Error::Usage(format!(
                 "param `{}` is not declared; did you mean `{meant}`? If not, add --force",
@@ -190,14 +203,11 @@ impl Place {
         Ok(Value::Null)
     }
 
-    /// Whether the machine or the profile has the param already. Then its name is no typo.
-    async fn is_set(&self, context: &Context) -> bool {
+    /// The value that the machine or the profile has now.
+    async fn own_value(&self, context: &Context) -> Option<Value> {
         let (kind, key) = self.owner();
-        let owner = stored::find(context, &[kind.plural(), key]).await;
-        owner
-            .ok()
-            .flatten()
-            .is_some_and(|owner| owner["params"].get(&self.name).is_some())
+        let owner = stored::find(context, &[kind.plural(), key]).await.ok()??;
+        owner["params"].get(&self.name).cloned()
     }
 
     /// Under its old name, the value of a renamed secret would be stored in plain text, and no installer would get it.

@@ -19,6 +19,7 @@ static LINE: LazyLock<Mutex<StatusLine>> = LazyLock::new(|| {
         is_enabled: has_terminal && std::env::var_os("TERM").is_none_or(|name| name != "dumb"),
         is_shown: false,
         step: ANY_STEP,
+        counts: None,
         started: Instant::now(),
         silent_since: Some(Instant::now()),
         bar: WeakProgressBar::new(),
@@ -29,6 +30,8 @@ struct StatusLine {
     is_enabled: bool,
     is_shown: bool,
     step: &'static str,
+    /// How far a wait for several machines has come. It is shown in place of the step.
+    counts: Option<String>,
     started: Instant,
     /// None while the cursor is in the middle of a line, as after a question.
     silent_since: Option<Instant>,
@@ -61,6 +64,11 @@ pub async fn step<T>(name: &'static str, work: impl Future<Output = T>) -> T {
     result
 }
 
+/// Shows these counts in place of the step, or the step again.
+pub fn set_counts(counts: Option<String>) {
+    line().counts = counts;
+}
+
 /// Draws the line, if it is due.
 pub fn tick() {
     let mut line = line();
@@ -75,7 +83,7 @@ pub fn tick() {
             io::stderr(),
             "{ERASE_LINE}{}  {} ...",
             clock(line.started.elapsed()),
-            line.step
+            line.counts.as_deref().unwrap_or(line.step)
         );
         line.is_shown = true;
     }
@@ -108,6 +116,11 @@ pub fn with_bar(bar: ProgressBar) -> ProgressBar {
     hide();
     line().bar = bar.downgrade();
     bar
+}
+
+/// For how long the command has run.
+pub fn elapsed() -> Duration {
+    line().started.elapsed()
 }
 
 /// An elapsed time, as in ` 1:30`.

@@ -231,7 +231,7 @@ async fn first_missing_step(context: &Context) -> Result<Option<String>, Error> 
     let installers = search("bootenvs", Some("installs and available"));
     let installers: Vec<Bootenv> = stored::all(context, installers).await?;
     Ok(Some(match installers.first() {
-        None => "muster media add image".to_owned(),
+        None => "muster media add image --root".to_owned(),
         Some(bootenv) if count(context, "machines", None).await? == 0 => {
             format!(
                 "muster machines install NAME --mac MAC --bootenv {}",

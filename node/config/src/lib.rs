@@ -14,6 +14,9 @@ use serde::Serialize;
 
 pub use os_family::OsFamily;
 
+/// The port on which nodes talk to each other, unless `--peer-port` says otherwise.
+pub const DEFAULT_PEER_PORT: u16 = 8093;
+
 /// Where Debian's package has iPXE. This is the default of `--loader-dir`.
 const DEBIAN_LOADER_DIR: &str = "/usr/lib/ipxe";
 /// Where the RHEL family has it.
@@ -29,7 +32,7 @@ pub struct ServeOptions {
     /// directory belongs to a cluster.
     #[arg(long, env = "MUSTER_FOUND", value_parser = FalseyValueParser::new())]
     pub found: bool,
-    /// Join the cluster of these nodes, if the data directory is empty: HOST:8093, separated by
+    /// Join the cluster of these nodes, if the data directory is empty: HOST or HOST:PORT, separated by
     /// commas. A node that is a member already looks there for peers that have new addresses.
     #[arg(
         long,
@@ -95,7 +98,7 @@ pub struct ServeOptions {
         long,
         value_name = "PORT",
         env = "MUSTER_PEER_PORT",
-        default_value_t = 8093
+        default_value_t = DEFAULT_PEER_PORT
     )]
     pub peer_port: u16,
     /// Serve TFTP on this port.

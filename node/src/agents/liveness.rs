@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use muster_raft::Cluster;
-use muster_site::ca_rotation::{AgentId, AgentsWithCa};
+use muster_site::agents_with_ca::{AgentId, AgentsWithCa};
 use muster_site::liveness::{Heard, SILENCE_SECS};
 use muster_storage::NodeId;
 use muster_storage::model::Sha256;

@@ -23,6 +23,7 @@ use tokio::sync::Semaphore;
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
+use super::host_keys;
 use super::report::report;
 use super::send_file::{Connection, Outbox};
 use super::target::{MEDIA, Target, without_token};
@@ -206,6 +207,20 @@ async fn answer(caller: Arc<Caller>, request: Request<Incoming>) -> Result<Respo
         Some(Target::Report { machine, token }) => {
             let request = (&head, Body::new(body));
             Box::pin(report(tree, machine, token.as_deref(), client, request)).await
+        }
+        Some(Target::File {
+            machine,
+            path,
+            token,
+            ..
+        }) if path == host_keys::PATH && head.method == Method::POST => {
+            Box::pin(host_keys::take(
+                tree,
+                machine,
+                token.as_deref(),
+                Body::new(body),
+            ))
+            .await
         }
         Some(target) => match method_refusal(&target, &head.method, body).await {
             Some(refusal) => refusal,

@@ -8,6 +8,7 @@ use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use muster_input::options;
 use muster_input::params::ssh_keys::keys_or_lines;
+use muster_input::user_data::UserData;
 use muster_storage::State;
 use muster_storage::model::{Machine, MachineClaim};
 use serde_json::{Map, Value, json};
@@ -65,18 +66,19 @@ pub fn text(
     })
 }
 
-/// The user data that the claim of a machine has brought. A site may mean something else by a param of this name.
+/// The user data that came with the claim or the install of a machine. A site may mean something else by a param of this name.
 pub fn user_data<'a>(
     state: &State,
     machine: &Machine,
     params: &'a Map<String, Value>,
 ) -> Option<&'a str> {
-    let claim = state.claim_of(machine.uuid)?;
-    let is_brought = claim.sealed.contains_key(MachineClaim::USER_DATA);
-    params
-        .get(MachineClaim::USER_DATA)
-        .filter(|_| is_brought)?
-        .as_str()
+    let text = params.get(MachineClaim::USER_DATA)?.as_str()?;
+    let claim = state.claim_of(machine.uuid);
+    let is_brought = claim.is_some_and(|claim| claim.sealed.contains_key(MachineClaim::USER_DATA))
+        || state.has_secret_user_data(machine.uuid)
+        // The site has declared the param as secure, so only its format tells.
+        || machine.sealed.contains_key(MachineClaim::USER_DATA) && UserData::is_recognised(text);
+    is_brought.then_some(text)
 }
 
 /// Whether the file at a path has this user data in it.

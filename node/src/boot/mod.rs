@@ -9,6 +9,7 @@ mod content;
 mod disk;
 mod fence;
 pub mod first_loader;
+mod host_keys;
 mod http;
 pub mod https;
 mod isos;

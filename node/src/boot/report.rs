@@ -20,10 +20,10 @@ use super::target::{TOKEN, parameter};
 use super::tree::{Requester, Tree};
 
 /// Longest body of a report.
-const REPORT_MAX: usize = 64 * 1024;
+pub(super) const REPORT_MAX: usize = 64 * 1024;
 
 /// How long a machine may take to send a report.
-const REPORT_TIME: Duration = Duration::from_secs(15);
+pub(super) const REPORT_TIME: Duration = Duration::from_secs(15);
 
 /// Takes a machine's callback: its body, or its query.
 pub(super) async fn report(
@@ -64,27 +64,13 @@ async fn take(
     }
     let verdict = verdict(tree, machine, token, head.uri.query());
     let verdict = verdict.map_err(|(status, why)| refusal(status, why))?;
-    let proposal = Proposal {
-        request: RequestId(Uuid::new_v4()),
-        actor: Actor(format!("machine:{machine}")),
-        origin: None,
-        if_match: None,
-        overridden: Vec::new(),
-        remember: None,
-        command: Command::Report {
-            machine,
-            body: text(&body),
-            verdict,
-            node: Some(tree.cluster().node_id()),
-        },
+    let command = Command::Report {
+        machine,
+        body: text(&body),
+        verdict,
+        node: Some(tree.cluster().node_id()),
     };
-    let outcome = tree.cluster().propose(proposal).await.map_err(|error| {
-        refusal(
-            StatusCode::SERVICE_UNAVAILABLE,
-            &format!("cannot store the report: {error}"),
-        )
-    })?;
-    match outcome.result {
+    match propose(tree, machine, command).await? {
         Ok(Effect::Reported(TokenUse::Spent)) => Err(refusal(
             StatusCode::CONFLICT,
             "the report is stored, but changes nothing: the install attempt of this token has ended",
@@ -95,6 +81,30 @@ async fn take(
         }
         Err(rejection) => Err(refusal(StatusCode::CONFLICT, &rejection.to_string())),
     }
+}
+
+/// Writes in the name of a machine.
+pub(super) async fn propose(
+    tree: &Tree,
+    machine: Uuid,
+    command: Command,
+) -> Result<Result<Effect, Rejection>, Response> {
+    let proposal = Proposal {
+        request: RequestId(Uuid::new_v4()),
+        actor: Actor(format!("machine:{machine}")),
+        origin: None,
+        if_match: None,
+        overridden: Vec::new(),
+        remember: None,
+        command,
+    };
+    let outcome = tree.cluster().propose(proposal).await.map_err(|error| {
+        refusal(
+            StatusCode::SERVICE_UNAVAILABLE,
+            &format!("cannot store the report: {error}"),
+        )
+    })?;
+    Ok(outcome.result)
 }
 
 fn too_long(most: usize) -> Response {

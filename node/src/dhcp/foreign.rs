@@ -38,23 +38,19 @@ pub fn intruder<'a>(
     let selecting = request.kind == MessageType::Request
         && request.client.requested.is_some()
         && request.ciaddr.is_unspecified();
-    if !selecting || honoured(state, request, named, now) {
+    if !selecting || honoured(state, request, named, now) || !is_foreign(state, named, now) {
         return None;
     }
-    let subnet = intruded(state, &request.client.link, named, now)?;
+    let subnet = unexpected_on(state, &request.client.link, named)?;
     Some((subnet, named))
 }
 
 /// The subnet of a link, if this server is not expected there.
-pub fn intruded<'a>(
+pub fn unexpected_on<'a>(
     state: &'a State,
     link: &[Ipv4Addr],
     server: Ipv4Addr,
-    now: Timestamp,
 ) -> Option<&'a Subnet> {
-    if !is_foreign(state, server, now) {
-        return None;
-    }
     let subnets = || state.subnets_of_link(link);
     let expected = subnets().any(|subnet| is_expected(subnet, server));
     subnets().next().filter(|_| !expected)

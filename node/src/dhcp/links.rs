@@ -6,11 +6,11 @@ use muster_site::node::QUICK_PROBE;
 use nix::net::if_::if_nametoindex;
 use serde::{Deserialize, Serialize};
 
-use super::foreign::{Intruder, intruded};
-use super::interfaces::{Interface, Interfaces};
+use super::Server;
+use super::foreign::{Intruder, unexpected_on};
+use super::interfaces::Interfaces;
 use super::relays::Seen;
 use super::unknown_machines::UnservedMachine;
-use super::{Server, search};
 
 /// The links of a node.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -26,6 +26,9 @@ pub struct Links {
     pub relays: Vec<Seen>,
     /// Unexpected DHCP servers.
     pub intruders: Vec<Intruder>,
+    /// Interfaces on which both this node and another program on its host hand out addresses. A node of 0.7.0 does not tell.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub contested: Option<Vec<String>>,
     /// Unknown machines for whose architecture there is no medium.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub unserved: Vec<UnservedMachine>,
@@ -92,40 +95,65 @@ impl Server {
     /// What this node knows of its links. With `probe`, it first looks for other DHCP servers there.
     pub async fn links(&self, probe: bool) -> Links {
         let mut links = links(&self.options.interfaces).unwrap_or_default();
-        if probe {
-            self.probe(&mut links).await;
-        }
+        let probed = async {
+            if probe {
+                self.probe(&mut links).await;
+            }
+        };
+        let (contested, ()) = tokio::join!(self.contested(), probed);
+        links.contested = Some(contested);
         links.relays = self.service.relays();
         links.intruders = self.service.intruders();
         links.unserved = self.service.unserved_machines();
         links
     }
 
+    /// The interfaces on which both this node and another program on its host hand out addresses.
+    async fn contested(&self) -> Vec<String> {
+        let mut served = self.options.interfaces.present().unwrap_or_default();
+        self.cluster.read(|state| {
+            served.retain(|_, link| {
+                link.addresses
+                    .iter()
+                    .any(|own| unexpected_on(state, &link.addresses, *own).is_some())
+            });
+        });
+        if served.is_empty() || !self.shares_port().await {
+            return Vec::new();
+        }
+        let probes = served.into_values().map(|link| async move {
+            let others = self.others_on(&link, QUICK_PROBE).await.ok()?;
+            others.on_host.map(|_| link.name)
+        });
+        futures::future::join_all(probes)
+            .await
+            .into_iter()
+            .flatten()
+            .collect()
+    }
+
     /// Looks for servers on all links at once, and notes those that should not be there.
     async fn probe(&self, links: &mut Links) {
         let present = self.options.interfaces.present().unwrap_or_default();
         let asked = present.into_values().map(|interface| async move {
-            let found = search::servers(&interface, QUICK_PROBE).await;
+            let found = self.others_on(&interface, QUICK_PROBE).await;
             (interface, found)
         });
-        for (
-            Interface {
-                name, addresses, ..
-            },
-            found,
-        ) in futures::future::join_all(asked).await
-        {
-            match found {
-                Ok(servers) => self.cluster.read(|state| {
-                    for server in servers {
-                        let now = self.cluster.now();
-                        if let Some(subnet) = intruded(state, &addresses, server, now) {
-                            self.service.note_intruder(server, &subnet.name);
-                        }
+        for (interface, found) in futures::future::join_all(asked).await {
+            let others = match found {
+                Ok(others) => others,
+                Err(problem) => {
+                    links.deaf.push(format!("{}: {problem}", interface.name));
+                    continue;
+                }
+            };
+            self.cluster.read(|state| {
+                for server in others.elsewhere {
+                    if let Some(subnet) = unexpected_on(state, &interface.addresses, server) {
+                        self.service.note_intruder(server, &subnet.name);
                     }
-                }),
-                Err(problem) => links.deaf.push(format!("{name}: {problem}")),
-            }
+                }
+            });
         }
         links.probed = true;
     }

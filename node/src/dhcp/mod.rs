@@ -17,6 +17,7 @@ pub mod metrics;
 mod networks;
 pub mod no_boot_file;
 pub mod offers;
+mod other_servers;
 mod parameters;
 pub mod rank;
 mod refusals;

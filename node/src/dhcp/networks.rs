@@ -7,8 +7,7 @@ use std::{fs, io};
 use ipnet::IpNet;
 use muster_site::node::HostNetwork;
 
-use super::foreign::is_foreign;
-use super::{Server, search};
+use super::Server;
 use crate::ethernet::interface_entries;
 
 /// Where hosts list their DNS servers. With systemd-resolved, the first file names only a stub on the loopback.
@@ -58,13 +57,8 @@ impl Server {
             .present()?
             .remove(&network.interface);
         let interface = interface.ok_or(io::ErrorKind::NetworkDown)?;
-        let servers = search::servers(&interface, wait).await?.into_iter();
-        let now = self.cluster.now();
-        Ok(self.cluster.read(|state| {
-            servers
-                .filter(|server| is_foreign(state, *server, now))
-                .collect()
-        }))
+        let others = self.others_on(&interface, wait).await?;
+        Ok(others.on_host.into_iter().chain(others.elsewhere).collect())
     }
 }
 

@@ -181,6 +181,7 @@ impl Service {
             .into_iter()
             .filter_map(
                 |packet| match Request::parse(&packet.bytes, packet.arrival) {
+                    Ok(request) if super::search::is_own(&request) => None,
                     Ok(request) => Some(Exchange {
                         hash: exchange_hash(&request),
                         request: Arc::new(request),

@@ -44,12 +44,66 @@ pub(super) fn last(state: &State, now: Timestamp, most: usize) -> Vec<Alert> {
             about: about(&subject(state, change, &alert.trouble)),
             present: present(state, &alert.trouble, age_secs),
             object: object(state, &alert.trouble),
+            advice: advice(&alert.trouble),
         })
     });
     let mut alerts: Vec<Alert> = alerts.collect();
     alerts.reverse();
-    alerts.truncate(most);
+    // A rack that does not boot must not push out what no other finding tells.
+    let (mut advised, mut others) = (0, 0);
+    alerts.retain(|alert| {
+        let count = if alert.advice.is_some() {
+            &mut advised
+        } else {
+            &mut others
+        };
+        *count += 1;
+        *count <= most
+    });
     alerts
+}
+
+/// What an alert means, and what to do. None if the state of a machine or a job shows whether the trouble lasts.
+fn advice(trouble: &AlertKind) -> Option<(&'static str, &'static str)> {
+    Some(match trouble {
+        AlertKind::ForeignServer { .. } => (
+            "a client accepted the offer of a DHCP server that is not a node of this cluster",
+            "if that server should stay, set `mode: proxy` in the subnet, or add it to foreign_servers; otherwise find \
+                 it by its MAC on the switches and stop it",
+        ),
+        AlertKind::AddressInUse { .. } => (
+            "a device uses an address that no node gave it; the address is quarantined",
+            "find the device, and give it a reservation or an address outside the pools",
+        ),
+        AlertKind::AddressDeclined { .. } => (
+            "a DHCPv6 client has found its address in use; it gets no other one, because the address follows from its MAC",
+            "look for a second NIC with that MAC, or a host that was given the address by hand",
+        ),
+        AlertKind::Minority { .. } => (
+            "the node had no quorum; until it had one again, it gave no new leases and wrote nothing",
+            "find out what was wrong with the network or the other nodes at that time",
+        ),
+        AlertKind::ArtifactDamaged { .. } => (
+            "the node moved the file aside and fetched it again",
+            "check the disk of that node: a file does not change by itself",
+        ),
+        AlertKind::WrongHost { .. } => (
+            "the agent of a machine was started on another host, by a pasted command or a copied disk; it was refused",
+            "enroll that host under its own name; if it is the machine, run `muster machines enroll NAME` again",
+        ),
+        AlertKind::NodeCopied { .. } => (
+            "a copy of the node's data directory was started on a second host, as happens with a cloned VM; the \
+                 copy was refused",
+            "stop Muster on the host of the copy, and empty its data directory; it has the keys of the cluster",
+        ),
+        AlertKind::InstallFailed { .. }
+        | AlertKind::BootStalled { .. }
+        | AlertKind::PowerFailed { .. }
+        | AlertKind::ClaimExpiring { .. }
+        | AlertKind::HardwareFault { .. }
+        | AlertKind::ReleaseFailed { .. }
+        | AlertKind::JobPaused { .. } => return None,
+    })
 }
 
 /// An alert as its event has it, but with the installer's own reason. Who may run the doctor may read all reports.

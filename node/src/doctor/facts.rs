@@ -12,6 +12,7 @@ use super::access::Access;
 use super::ipv6::{NodeIpv6, ServedSubnet6};
 use crate::backups::BackupFacts;
 use crate::dhcp::links::Links;
+pub use crate::ports::{Port, Process};
 
 /// A site, as far as one node sees it or can ask the others.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -236,6 +237,9 @@ pub struct Alert {
     /// The kind and the key of the object that it is about.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub object: Option<(String, String)>,
+    /// What it means, and what to do. None if other findings tell of this trouble for as long as it lasts.
+    #[serde(skip)]
+    pub advice: Option<(&'static str, &'static str)>,
 }
 
 /// A node by its own word.
@@ -315,6 +319,9 @@ pub struct Host {
     pub open_files: Option<u64>,
     /// Settings with which it would not start.
     pub settings_problems: Vec<String>,
+    /// The address of the node, if its host no longer has it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub lost_address: Option<IpAddr>,
     /// Whether the node runs.
     pub running: bool,
 }
@@ -327,30 +334,4 @@ pub struct Disk {
     pub size: u64,
     /// Octets that are left.
     pub free: u64,
-}
-
-/// A port, and who has it.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(default)]
-pub struct Port {
-    /// What is served on it.
-    pub service: String,
-    /// `udp` or `tcp`.
-    pub protocol: String,
-    /// Its number.
-    pub port: u16,
-    /// Processes other than the node that have it.
-    pub others: Vec<Process>,
-}
-
-/// A process.
-#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[serde(default)]
-pub struct Process {
-    /// Absent without the right to look.
-    pub pid: Option<i32>,
-    /// Name of its program.
-    pub name: Option<String>,
-    /// User that it runs as.
-    pub uid: u32,
 }

@@ -10,8 +10,8 @@ use nix::sys::statvfs::statvfs;
 use nix::unistd::{AccessFlags, access};
 
 use super::facts::{Disk, Host};
-use super::ports::{self, Wanted};
 use crate::boot::loaders::{STANDARD, names};
+use crate::ports::{self, Wanted};
 use muster_config::{OsFamily, ServeOptions};
 
 /// How many files are counted for the size of a directory; the rest counts as nothing.
@@ -66,7 +66,7 @@ fn wanted(options: &ServeOptions) -> Vec<Wanted> {
         return wanted;
     }
     if options.dhcp_interfaces.trim() != "none" {
-        wanted.push(udp("DHCP", options.dhcp_port));
+        wanted.push(udp(ports::DHCP, options.dhcp_port));
         wanted.push(udp("proxyDHCP", options.proxy_dhcp_port));
     }
     wanted

@@ -13,6 +13,7 @@ mod cluster;
 mod dhcp;
 mod dns;
 mod dns_updates;
+mod failures;
 mod hardware;
 mod health;
 mod ipv6;
@@ -44,6 +45,7 @@ pub fn judge(site: &Site) -> Vec<Finding> {
     findings.extend(access::findings(&site.access));
     findings.extend(journal::findings(&site.access));
     findings.extend(machines::findings(&site.machines));
+    findings.extend(failures::findings(&site.machines));
     findings.extend(hardware::findings(&site.machines));
     findings.extend(site.unheard.iter().map(node::unheard));
     let cluster = site.cluster.as_ref();

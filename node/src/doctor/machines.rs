@@ -3,11 +3,17 @@
 use std::collections::BTreeMap;
 
 use muster_render::agent;
+use muster_site::view;
 use muster_storage::model::{
-    Arch, BmcCause, DiscoveryRule, HealthLevel, JobPhase, Mac, Machine, ObjectKind, PoolPhase,
+    Arch, BmcCause, DiscoveryRule, HealthLevel, InstallPhase, JobPhase, Mac, Machine, ObjectKind,
+    PoolPhase, PowerPhase,
 };
-use muster_storage::state::{Budget, DISCOVERY, PendingAction};
+use muster_storage::state::{Budget, DISCOVERY, MachineStatus, PendingAction};
 use muster_storage::{Feature, State, Timestamp};
+use muster_types::lifecycle::StatusFlag;
+
+/// Nothing but the next power action ends such a failure, so it is reported only for this time.
+const POWER_FAILURE_SECS: u64 = 24 * 3600;
 
 /// What the state says about controllers, discovery and jobs.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -36,6 +42,12 @@ pub struct Machines {
     pub discovered: usize,
     /// The unknown machines that wait in their boot loaders. The live nodes tell them.
     pub held_unknown: Vec<Mac>,
+    /// The machines whose last install has failed, each with the reason.
+    pub failed_installs: Vec<(String, String)>,
+    /// The machines that have stopped in the middle of a network boot.
+    pub stalled: Vec<String>,
+    /// The machines whose last power action has failed within a day, each with the reason.
+    pub failed_power_actions: Vec<(String, String)>,
     /// The jobs that are paused, each with the reason.
     pub paused_jobs: Vec<(u64, String)>,
     /// The budgets of memory of which less than a tenth is left.
@@ -127,6 +139,56 @@ fn set_aside(state: &State) -> Vec<(String, String)> {
     named.collect()
 }
 
+/// Machines that a pool has set aside, or could not release, have findings of their own.
+fn failed_installs(state: &State) -> Vec<(String, String)> {
+    let failure = |machine: &Machine| {
+        let install = state
+            .install(machine.uuid)
+            .filter(|install| install.phase == InstallPhase::Failed)?;
+        let (ended, pooled) = (install.ended.as_ref()?, state.pooled(machine.uuid));
+        let is_told_by_pool =
+            pooled.is_some_and(|pooled| pooled.is_set_aside() || pooled.phase == PoolPhase::Failed);
+        let why = view::reported_reason(state, machine.uuid, ended.at)
+            .unwrap_or_else(|| ended.why.clone());
+        (state.machine_status(machine).0 == MachineStatus::Failed && !is_told_by_pool)
+            .then(|| (machine.name.clone(), why))
+    };
+    state.all().filter_map(failure).collect()
+}
+
+fn stalled(state: &State) -> Vec<String> {
+    let is_late = |machine: &&Machine| {
+        view::status_flag(state, machine, |_| true, || true) == Some(StatusFlag::Late)
+    };
+    state
+        .all()
+        .filter(is_late)
+        .map(|machine: &Machine| machine.name.clone())
+        .collect()
+}
+
+/// A BMC that cannot be used has a finding of its own.
+fn failed_power_actions(state: &State) -> Vec<(String, String)> {
+    let usable = state.powers().filter(|power| power.problem.is_none());
+    let failures = usable.filter_map(|power| {
+        let order = power
+            .order
+            .as_ref()
+            .filter(|order| order.phase == PowerPhase::Failed)?;
+        let ended = order
+            .ended
+            .as_ref()
+            .filter(|ended| state.time().secs_since(ended.at) < POWER_FAILURE_SECS)?;
+        let machine = state
+            .machine_with_uuid(power.machine)
+            .filter(|machine| state.maintenance(machine.uuid).is_none())?;
+        Some((machine.name.clone(), ended.why.clone()))
+    });
+    let mut failures = Vec::from_iter(failures);
+    failures.sort();
+    failures
+}
+
 impl Machines {
     /// Reads them.
     pub fn of(state: &State) -> Self {
@@ -182,6 +244,9 @@ impl Machines {
                 .filter(|(_, it)| it.phase == JobPhase::Paused)
                 .map(|(job, it)| (job.id, it.why.clone()))
                 .collect(),
+            failed_installs: failed_installs(state),
+            stalled: stalled(state),
+            failed_power_actions: failed_power_actions(state),
             without_agent: without_agent(state),
             set_aside: set_aside(state),
             faulty: faulty(state),

@@ -11,7 +11,6 @@ pub mod host;
 pub mod ipv6;
 pub mod judge;
 pub mod machines;
-mod ports;
 pub mod site;
 
 pub use facts::{Host, Node, Site};

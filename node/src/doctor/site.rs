@@ -106,7 +106,10 @@ impl Inspector {
                 address: caller.address.to_string(),
             }),
             host: match host {
-                Ok(host) => self.with_artifacts(host.unwrap_or_default()),
+                Ok(host) => Host {
+                    lost_address: self.lost_address(),
+                    ..self.with_artifacts(host.unwrap_or_default())
+                },
                 Err(_) => Host {
                     data_dir: self.data_dir.clone(),
                     data_problems: vec![format!("the disk did not answer within {HOST:?}")],
@@ -116,6 +119,14 @@ impl Inspector {
             },
             configuration: serde_json::to_value(&self.options).unwrap_or_default(),
         }
+    }
+
+    /// The address that this node has told the cluster, if its host no longer has it.
+    fn lost_address(&self) -> Option<std::net::IpAddr> {
+        let address = self
+            .cluster
+            .read(|state| Some(state.member(self.cluster.node_id())?.address))?;
+        (!crate::ethernet::is_own_address(address)).then_some(address)
     }
 
     /// The service addresses, as this node sees them.
@@ -438,7 +449,10 @@ fn faulty(cluster: &Cluster) -> (Vec<Unavailable>, Vec<Unavailable>) {
                 problems.iter().any(is_same)
             };
             let others = warnings.map(|it| it.text).filter(|text| !told(text));
-            let others: Vec<String> = others.collect();
+            let mut others: Vec<String> = others.collect();
+            if let Object::Machine(machine) = object {
+                others.extend(muster_site::machine_references::dangling(state, machine));
+            }
             if !others.is_empty() && doubtful.len() < TOLD_MAX {
                 doubtful.push(of(others));
             }

@@ -4,8 +4,7 @@
 //! that a crash has left behind, or the bridge of a container engine. If the address is missing, as early in a boot, the
 //! member waits for it. It takes another one only if the host has clearly been renumbered.
 
-use std::io::ErrorKind;
-use std::net::{IpAddr, UdpSocket};
+use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
@@ -67,6 +66,12 @@ impl HostAddress {
         }
     }
 
+    fn is_virtual(&self) -> bool {
+        VIRTUAL_INTERFACES
+            .iter()
+            .any(|name| self.interface.starts_with(name))
+    }
+
     /// The address, if others can reach it.
     fn global(&self) -> Option<IpAddr> {
         self.address.filter(|address| match address {
@@ -120,16 +125,11 @@ impl Recorded {
         }
         let is_on_own_nic = |entry: &HostAddress| Some(&entry.interface) == self.interface.as_ref();
         let has_own_nic = host.iter().any(is_on_own_nic);
-        let is_virtual = |entry: &HostAddress| {
-            VIRTUAL_INTERFACES
-                .iter()
-                .any(|name| entry.interface.starts_with(name))
-        };
         let is_eligible = |entry: &&HostAddress| {
             if has_own_nic {
                 is_on_own_nic(entry)
             } else {
-                !is_virtual(entry)
+                !entry.is_virtual()
             }
         };
         let eligible = host
@@ -238,9 +238,7 @@ impl AddressFinder {
 
 /// Refuses an address that this host does not have, before the node tells it to the cluster.
 fn check_configured(address: IpAddr, host: &[HostAddress]) -> Result<IpAddr, Error> {
-    if !UdpSocket::bind((address, 0))
-        .is_err_and(|error| error.kind() == ErrorKind::AddrNotAvailable)
-    {
+    if crate::ethernet::is_own_address(address) {
         return Ok(address);
     }
     Err(Error::Service(format!(
@@ -250,10 +248,15 @@ fn check_configured(address: IpAddr, host: &[HostAddress]) -> Result<IpAddr, Err
     )))
 }
 
-/// The address of this host that others can reach, if it has just one. IPv6 counts only on a host without IPv4.
+/// The address of this host that others can reach, if it has just one. IPv6 counts only on a host without IPv4, and the
+/// bridge of a hypervisor or a container engine only on a host without another IPv4 address.
 fn only_global_address(host: &[HostAddress]) -> Result<IpAddr, Error> {
+    let has_real_ipv4 = host.iter().any(|entry| {
+        !entry.is_virtual() && entry.global().is_some_and(|address| address.is_ipv4())
+    });
     let (ipv4, ipv6): (Vec<IpAddr>, Vec<IpAddr>) = host
         .iter()
+        .filter(|entry| !(has_real_ipv4 && entry.is_virtual()))
         .filter_map(HostAddress::global)
         .partition(IpAddr::is_ipv4);
     let candidates = if ipv4.is_empty() { ipv6 } else { ipv4 };
@@ -307,6 +310,14 @@ mod tests {
             ),
             ("eth0=2001:db8::1/64 eth1=2001:db8:1::1/64", None),
             ("eth0=fe80::1/64", None),
+            (
+                "eth0=10.0.0.1/24 virbr0=192.168.122.1/24 docker0=172.17.0.1/16",
+                Some("10.0.0.1"),
+            ),
+            (
+                "eth0=2001:db8::1/64 virbr0=192.168.122.1/24",
+                Some("192.168.122.1"),
+            ),
         ] {
             let found = only_global_address(&host(has)).ok();
             assert_eq!(

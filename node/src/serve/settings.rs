@@ -6,6 +6,8 @@ use std::path::Path;
 use muster_raft::belongs_to_cluster;
 
 use super::Error;
+use muster_config::DEFAULT_PEER_PORT;
+
 use super::address::AddressFinder;
 use crate::notify::supervised;
 use muster_config::ServeOptions;
@@ -76,7 +78,19 @@ fn check_beginning(data_dir: &Path, options: &ServeOptions) -> Result<(), Error>
 pub(super) fn peers(options: &ServeOptions) -> Vec<String> {
     let peers = options.join.iter().map(|peer| peer.trim());
     let peers = peers.filter(|peer| !peer.is_empty());
-    peers.map(str::to_owned).collect()
+    peers.map(with_port).collect()
+}
+
+/// Adds the default peer port to a host name or an address that has none.
+fn with_port(peer: &str) -> String {
+    let unbracketed = peer
+        .strip_prefix('[')
+        .and_then(|rest| rest.strip_suffix(']'));
+    match unbracketed.unwrap_or(peer).parse::<std::net::IpAddr>() {
+        Ok(address) => std::net::SocketAddr::new(address, DEFAULT_PEER_PORT).to_string(),
+        Err(_) if peer.contains(':') => peer.to_owned(),
+        Err(_) => format!("{peer}:{DEFAULT_PEER_PORT}"),
+    }
 }
 
 pub(super) fn token_file(options: &ServeOptions) -> Option<&Path> {

@@ -36,6 +36,18 @@ fn folded(text: &str, shared: &[(&str, String)]) -> String {
     lines.concat()
 }
 
+/// An Ignition config has this script in Base64, where the port of the node cannot be replaced.
+fn without_host_keys_script(text: &str) -> String {
+    let line = |line: &str| match line.split_once("base64,") {
+        Some((start, rest)) if start.contains("/etc/muster/host-keys") => {
+            let end = rest.trim_start_matches(|sign| sign != '"');
+            format!("{start}base64,[common/host-keys-script]{end}")
+        }
+        _ => line.to_owned(),
+    };
+    text.split_inclusive('\n').map(line).collect()
+}
+
 fn files_below(path: PathBuf) -> Vec<PathBuf> {
     match path.is_dir() {
         true => entries(&path).into_iter().flat_map(files_below).collect(),
@@ -62,7 +74,7 @@ pub fn files(rendering: &Rendering) -> Vec<(PathBuf, String)> {
                 rendering.refusal
             )
         });
-        (path, folded(text, shared))
+        (path, without_host_keys_script(&folded(text, shared)))
     });
     files.collect()
 }

@@ -1,6 +1,8 @@
 //! The views and the commands that operators use every day. curl plays the installers.
 
 mod faults;
+mod os_inputs;
+mod whole_rack;
 
 use std::fs;
 
@@ -36,37 +38,44 @@ impl Rack {
         Self { desk, site }
     }
 
-    /// The machine `webNUMBER` boots its installer, which reports `done` or `failed`.
-    fn boot(&self, number: u8, status: &str) {
-        let curl = |arguments: &[&str]| {
-            let output = self
-                .desk
-                .program("curl")
-                .arg("-fsS")
-                .args(arguments)
-                .output()
-                .unwrap();
-            assert!(output.status.success(), "{output:?}");
-            said(&output)
-        };
+    fn curl(&self, arguments: &[&str]) -> Result<String, String> {
+        let output = self
+            .desk
+            .program("curl")
+            .arg("-fsS")
+            .args(arguments)
+            .output()
+            .unwrap();
+        if output.status.success() {
+            Ok(said(&output))
+        } else {
+            Err(format!("{output:?}"))
+        }
+    }
+
+    /// The machine `webNUMBER` boots its installer.
+    fn start_installer(&self, number: u8) -> Installer<'_> {
         let port = &self.site.record["boot_port"];
-        let script = curl(&[&format!(
-            "http://127.0.0.1:{port}/boot.ipxe?mac=52:54:00:00:01:0{number}"
-        )]);
+        let url = format!("http://127.0.0.1:{port}/boot.ipxe?mac=52:54:00:00:01:{number:02}");
+        let script = self.curl(&[&url]).unwrap();
         let argument = |name| {
             script
                 .split_whitespace()
                 .find_map(|word| word.strip_prefix(name))
                 .expect(&script)
         };
-        let bearer = format!("Authorization: Bearer {}", argument("token="));
-        curl(&[
-            "-H",
-            &bearer,
-            "-d",
-            REASON,
-            &format!("{}/report?status={status}", argument("url=")),
-        ]);
+        Installer {
+            rack: self,
+            url: argument("url=").to_owned(),
+            token: argument("token=").to_owned(),
+        }
+    }
+
+    /// The same, and the installer reports `done` or `failed`.
+    fn boot(&self, number: u8, status: &str) {
+        self.start_installer(number)
+            .post(&format!("report?status={status}"), REASON)
+            .unwrap();
     }
 
     fn start(&self, line: &str) -> Terminal {
@@ -85,6 +94,29 @@ impl Rack {
     fn names(&self, condition: &str) -> String {
         self.desk
             .done(&format!("machines list -o name --where {condition}"))
+    }
+}
+
+/// What the kernel arguments of an installer tell it.
+struct Installer<'a> {
+    rack: &'a Rack,
+    url: String,
+    token: String,
+}
+
+impl Installer<'_> {
+    fn post(&self, path: &str, body: &str) -> Result<String, String> {
+        self.rack.curl(&[
+            "--data-raw",
+            body,
+            &format!("{}/t/{}/{path}", self.url, self.token),
+        ])
+    }
+
+    fn get(&self, path: &str) -> String {
+        self.rack
+            .curl(&[&format!("{}/t/{}/{path}", self.url, self.token)])
+            .unwrap()
     }
 }
 
@@ -127,8 +159,8 @@ fn the_reason_of_a_failed_install_is_in_every_view() {
     install.shows("web2  requested");
     rack.boot(1, "done");
     rack.boot(2, "failed");
-    install.shows("# web1");
     install.shows(REASON);
+    install.shows("# web1");
     assert_eq!(install.exit_code(), 6);
 
     let wait = rack.start("wait web2 --for status=pending");

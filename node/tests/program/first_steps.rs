@@ -68,7 +68,10 @@ fn status_names_the_console_and_the_next_command() {
     let next = status["next"].as_str().unwrap();
     assert!(next.starts_with("muster params set "), "{next}");
     desk.done(next.trim_start_matches("muster "));
-    assert_eq!(read(&desk, "status")["next"], "muster media add image");
+    assert_eq!(
+        read(&desk, "status")["next"],
+        "muster media add image --root"
+    );
 }
 
 #[test]
@@ -131,4 +134,35 @@ fn the_first_start_logs_the_url_of_the_console() {
         log.lines()
             .any(|line| line.contains(&site.url) && line.contains("muster init"))
     });
+}
+
+#[test]
+fn the_short_help_fits_one_screen_and_names_every_command() {
+    let desk = Workstation::new();
+    let (short, long) = (desk.done("-h"), desk.done("--help"));
+    assert!(
+        short.lines().count() < 40 && short.lines().all(|line| line.len() <= 80),
+        "{short}"
+    );
+    assert!(short.contains("machines install NAME") && long.contains("machines install NAME"));
+    let commands = muster_cli::test_support::help::groups()
+        .into_iter()
+        .flat_map(|(_, names)| names);
+    for command in commands {
+        assert!(
+            short.split_whitespace().any(|word| word == command),
+            "no {command} in {short}"
+        );
+    }
+}
+
+#[test]
+fn plain_http_at_the_console_is_told_to_use_https() {
+    let (desk, site) = logged_in();
+    let plain = desk
+        .program("curl")
+        .args(["-sS", &site.url.replace("https:", "http:")])
+        .output()
+        .unwrap();
+    assert!(said(&plain).contains("https://127.0.0.1:"), "{plain:?}");
 }

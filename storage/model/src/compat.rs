@@ -162,6 +162,10 @@ features! {
     ResealedJobs = 9,
     /// Nobody has to confirm that a removed witness is off.
     UnconfirmedWitness = 9,
+    /// A machine can report its public SSH host keys after an install.
+    HostKeys = 9,
+    /// A machine can have user data that is a secret without a declaration. That for a final file reaches no other OS.
+    InstallUserData = 9,
 }
 
 impl State {

@@ -43,7 +43,7 @@ pub use claim::{
 pub use discovery::{
     Discovered, DiscoveryReport, FormerMark, HardwareChange, Inventory, MarkSelection, Tally,
 };
-pub use disk_states::{DiskContents, DiskState, InstallDisks};
+pub use disk_states::{DiskContents, DiskState, InstallDisks, InstalledMedium};
 pub(crate) use hardware::listed_serials;
 pub use hardware::{
     Disk, DiskChoice, Hardware, INSTALL_DISK, Mark, MemoryModule, NetworkCard, Part, printable,

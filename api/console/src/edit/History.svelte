@@ -7,6 +7,7 @@
   import { propose } from '../change/plan.svelte';
   import Ago from '../parts/Ago.svelte';
   import Loaded from '../parts/Loaded.svelte';
+  import { actorName } from '../site/actors';
   import { query } from '../site/query.svelte';
   import { capital } from '../site/words';
   import { revert } from './objects';
@@ -32,7 +33,7 @@
           <div class="row">
             <p class="grow">
               <strong>{capital(version.action)}</strong>
-              {#if version.actor}by {version.actor}{/if}
+              {#if version.actor}by {actorName(version.actor)}{/if}
               <span class="muted"><Ago time={version.at} /> · revision {version.revision}</span>
             </p>
             {#if at === 0}

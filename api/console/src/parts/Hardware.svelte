@@ -1,6 +1,6 @@
 <!-- What a machine says that it is made of. All of it is untrusted text, and two parts may look the same. -->
 <script lang="ts">
-  import { diskSize, factsOf, joined, type Hardware } from '../site/hardware';
+  import { dataOn, diskSize, factsOf, joined, type Hardware } from '../site/hardware';
   import { number } from '../site/words';
   import Notice from './Notice.svelte';
   import Table from './Table.svelte';
@@ -11,13 +11,13 @@
     {
       label: 'Disks',
       columns: ['Name', 'Size', 'Model', 'Serial', 'WWN', 'Notes'],
-      rows: disks.map((it) => [
+      rows: disks.map((it, at) => [
         it.name,
         diskSize(it.size_mb),
         it.model,
         it.serial,
         it.wwn,
-        joined([it.blank ? 'blank' : 'may have data', it.rotational && 'spins', it.removable && 'removable']),
+        joined([dataOn(hardware, at), it.rotational && 'spins', it.removable && 'removable']),
       ]),
     },
     {

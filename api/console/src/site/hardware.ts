@@ -38,3 +38,7 @@ export function factsOf(it: Hardware): [string, string][] {
   };
   return Object.entries(facts).flatMap(([title, text]) => (text ? [[title, text]] : []));
 }
+
+/** What is known of the data on a disk, by its position. Without a node's note, only the inventory tells. */
+export const dataOn = ({ disks, disk_notes }: Pick<Hardware, 'disks'> & { disk_notes?: string[] }, at: number) =>
+  disk_notes?.[at] ?? (disks[at]?.blank ? 'no data found' : 'may have data');

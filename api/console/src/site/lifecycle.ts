@@ -12,7 +12,7 @@ export type Lifecycle = {
   status?: string;
   status_reason?: string;
   status_flag?: string | null;
-  disk?: { contents: string; bootenv?: string | null; since?: string | null };
+  disk?: { contents: string; bootenv?: string | null; title?: string | null; since?: string | null };
   maintenance?: ServiceNote | null;
   retired?: ServiceNote | null;
 };

@@ -120,7 +120,7 @@ export const isOpen = ({ install }: Machine) => install?.phase === 'armed' || in
 
 /** The OS on its disk. */
 export function installedOs({ disk, install }: Machine) {
-  if (disk) return disk.contents === 'os' ? disk.bootenv : undefined;
+  if (disk) return disk.contents === 'os' ? (disk.title ?? disk.bootenv) : undefined;
   return install?.phase === 'installed' ? install.bootenv : undefined;
 }
 

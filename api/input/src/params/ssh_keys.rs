@@ -97,6 +97,21 @@ pub fn read(text: &str) -> Result<Vec<String>, KeyError> {
     }
 }
 
+/// The public host keys in the files of an SSH server, each as its type and its data. Other lines are left out.
+pub fn host_keys(text: &str) -> Vec<String> {
+    let key_of = |line: &str| {
+        let mut words = line.split_whitespace();
+        let (kind, data) = (words.next()?, words.next()?);
+        // Anything else would be an option or a marker, which changes the meaning of a line in `known_hosts`.
+        let is_plain = ["ssh-", "ecdsa-"]
+            .iter()
+            .any(|start| kind.starts_with(start));
+        let key = format!("{kind} {data}");
+        (is_plain && read(&key).is_ok()).then_some(key)
+    };
+    text.lines().filter_map(key_of).collect()
+}
+
 /// Whether a text has a private key.
 pub fn is_private(text: &str) -> bool {
     OF_PRIVATE_KEYS.iter().any(|mark| text.contains(mark))

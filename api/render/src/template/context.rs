@@ -280,6 +280,9 @@ impl RenderContext<'_> {
     pub(super) fn medium_value(&self, state: &State, medium: &Medium) -> Value {
         let url = |node: &NodeView| format!("{}/media/{}", node.url(), medium.name);
         let artifacts = medium.artifacts().filter_map(|path| state.artifact(path));
+        let digest = |(path, artifact): (&String, &String)| {
+            Some((path.clone(), state.artifact(artifact)?.sha256.to_string()))
+        };
         without_nulls(json!({
             "name": medium.name,
             "system": medium.system,
@@ -290,6 +293,7 @@ impl RenderContext<'_> {
             "size": artifacts.fold(0, |sum, it| it.size.saturating_add(sum)),
             "facts": medium.facts,
             "files": Vec::from_iter(medium.files.keys()),
+            "sha256": Value::from_iter(medium.files.iter().filter_map(digest)),
             "url": url(&self.node),
             "urls": Vec::from_iter(self.nodes.iter().map(url)),
         }))

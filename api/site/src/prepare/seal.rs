@@ -9,8 +9,8 @@ use muster_input::{missing_secret, no_value};
 use muster_raft::{Cluster, Keyring, Purpose};
 use muster_storage::access::{Rights, Target, Verb};
 use muster_storage::model::{
-    BIOS_PARAM, Bmc, Feature, HIDDEN, Object, ObjectKind, ParamsMut, Record, Sealed, Webhook,
-    bios_passwords, is_bios_password,
+    BIOS_PARAM, Bmc, Feature, HIDDEN, Listed as _, Machine, MachineClaim, Object, ObjectKind,
+    ParamsMut, Record, Sealed, Webhook, bios_passwords, is_bios_password,
 };
 use muster_storage::state::{Kept, Owner, value_in};
 use muster_storage::{Command, State, command::PutMode};
@@ -29,6 +29,8 @@ pub struct Sealing {
     secure: BTreeSet<String>,
     /// The objects that have passwords in `bios-settings` to encrypt.
     with_bios_passwords: BTreeSet<(ObjectKind, String)>,
+    /// The machines whose user data is a secret, because it came with an install. New user data stays one.
+    with_secret_user_data: BTreeSet<(ObjectKind, String)>,
     /// Whether an object has a secret outside of params.
     has_secret_field: bool,
     /// The stored objects whose secrets the writer may read. For the others every secret that is sent counts as a
@@ -92,6 +94,12 @@ pub fn sealing(state: &State, objects: &[Object], rights: &Rights) -> Result<Sea
             .filter(|object| gets_bios_passwords(state, object))
             .map(|object| (object.kind(), object.key()))
             .collect(),
+        with_secret_user_data: objects
+            .iter()
+            .filter_map(|object| state.get::<Machine>(&Machine::of(object)?.name))
+            .filter(|stored| state.has_secret_user_data(stored.uuid))
+            .map(|stored| (ObjectKind::Machine, stored.name.clone()))
+            .collect(),
         has_secret_field: objects
             .iter()
             .any(|it| it.bmc().is_some() || muster_input::secret_field(it.kind()).is_some()),
@@ -103,7 +111,10 @@ pub fn sealing(state: &State, objects: &[Object], rights: &Rights) -> Result<Sea
 impl Sealing {
     /// Whether the keyring is needed.
     pub fn is_needed(&self) -> bool {
-        self.has_secret_field || !self.with_bios_passwords.is_empty() || !self.secure.is_empty()
+        self.has_secret_field
+            || !self.with_bios_passwords.is_empty()
+            || !self.with_secret_user_data.is_empty()
+            || !self.secure.is_empty()
     }
 
     /// Encrypts the secrets of `objects`, and returns what must be written before them.
@@ -115,6 +126,9 @@ impl Sealing {
             seal_object(&self.secure, keyring, object, known)?;
             if self.with_bios_passwords.contains(&key) {
                 seal_bios_passwords(keyring, object, known)?;
+            }
+            if self.with_secret_user_data.contains(&key) {
+                seal_user_data(keyring, object, known)?;
             }
         }
         let mut before = Vec::with_capacity(2 * self.holders.len());
@@ -133,6 +147,20 @@ impl Sealing {
         before.sort_by_key(|command| !matches!(command, Command::Expect { .. }));
         Ok(before)
     }
+}
+
+/// Encrypts the param `user-data` of an object, although no declaration makes it secure. `known` is the stored object.
+pub fn seal_user_data(
+    keyring: &Keyring,
+    object: &mut Object,
+    known: Option<&Object>,
+) -> Result<(), Problem> {
+    seal_object(
+        &BTreeSet::from([MachineClaim::USER_DATA.to_owned()]),
+        keyring,
+        object,
+        known,
+    )
 }
 
 fn seal_object(

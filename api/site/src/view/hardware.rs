@@ -66,8 +66,24 @@ pub fn inventory(inventory: &Inventory) -> discovery::Inventory {
     discovery::Inventory {
         hardware: inventory.sighting.hardware.clone(),
         seen_at: inventory.seen_at.into(),
+        disk_notes: Vec::new(),
         changed_at: inventory.changes.last().map(|it| it.at.into()),
         changes: changes.collect(),
+    }
+}
+
+/// As [`inventory`], with what is known now of the data on its disks.
+pub fn inventory_with_notes(
+    state: &State,
+    found: &Inventory,
+    now: Timestamp,
+) -> discovery::Inventory {
+    let disks = found.sighting.hardware.disks.iter();
+    discovery::Inventory {
+        disk_notes: disks
+            .map(|disk| super::disk_words::data_on(state, found, disk, now))
+            .collect(),
+        ..inventory(found)
     }
 }
 

@@ -1,9 +1,11 @@
 //! The JSON form of the lifecycle of a machine, and its line in the plan of a destructive request.
 
 use muster_input::secrets::hidden_text;
-use muster_storage::model::{DiskContents, DiskState, Lifecycle, Machine, ServiceNote};
+use muster_storage::model::{
+    DiskContents, DiskState, InstalledMedium, Lifecycle, Machine, ServiceNote,
+};
 use muster_storage::{State, Timestamp};
-use muster_types::fields::{DISK, DISKS, MAINTENANCE, RETIRED, STATUS, STATUS_REASON};
+use muster_types::fields::{DISK, DISKS, HOST_KEYS, MAINTENANCE, RETIRED, STATUS, STATUS_REASON};
 use muster_types::lifecycle::{self as api, PlannedEffect, PlannedMachine};
 use muster_types::values::to_json;
 use serde_json::{Value, json};
@@ -28,7 +30,11 @@ pub fn lifecycle_field(state: &State, machine: &Machine, name: &str) -> Option<V
         RETIRED => to_json(&state.retirement(machine.uuid).map(note)),
         DISK => {
             let disk = state.disk_summary(machine.uuid);
+            let medium = installed_medium(&disk).cloned();
             to_json(&api::DiskState {
+                title: medium.as_ref().and_then(|medium| medium.title.clone()),
+                medium_version: medium.as_ref().and_then(|medium| medium.version.clone()),
+                medium: medium.map(|medium| medium.name),
                 contents: api::SingleDiskContents::from(disk.contents).as_str().into(),
                 bootenv: disk.bootenv,
                 since: disk.since.map(Into::into),
@@ -37,8 +43,13 @@ pub fn lifecycle_field(state: &State, machine: &Machine, name: &str) -> Option<V
         DISKS => to_json(&Vec::from_iter(
             state.lifecycle(machine.uuid).disks.iter().map(single_disk),
         )),
+        HOST_KEYS => to_json(&state.host_keys(machine.uuid)),
         _ => return None,
     })
+}
+
+fn installed_medium(disk: &DiskState) -> Option<&InstalledMedium> {
+    disk.medium.as_deref().filter(|_| disk.os().is_some())
 }
 
 fn single_disk((serial, disk): (&String, &DiskState)) -> api::SingleDisk {
@@ -46,6 +57,7 @@ fn single_disk((serial, disk): (&String, &DiskState)) -> api::SingleDisk {
         serial: serial.clone(),
         contents: disk.contents.into(),
         bootenv: disk.bootenv.clone(),
+        title: installed_medium(disk).and_then(|medium| medium.title.clone()),
         since: disk.since.map(Into::into),
         system: disk.is_system,
         kept: disk.is_kept,
@@ -72,7 +84,10 @@ pub fn overwritten(state: &State, machine: Uuid) -> PlannedMachine {
     let (effect, detail) = match disk.contents {
         DiskContents::Os => (
             PlannedEffect::LosesOs,
-            format!("{}, installed on {day}", disk.os().unwrap_or_default()),
+            format!(
+                "{}, installed on {day}",
+                disk.os_title().unwrap_or_default()
+            ),
         ),
         DiskContents::PartlyWritten => match &disk.former_os {
             Some(os) => (

@@ -1,11 +1,13 @@
 //! The storage plan of a machine as a tree like that of `lsblk`.
 
-use muster_storage::State;
 use muster_storage::model::layout::{
     GroupDisks, GroupPlan, PartitionPlan, PlannedSize, StoragePlan,
 };
-use muster_storage::model::{Disk, DiskChoice, Hardware, Machine};
+use muster_storage::model::{Disk, DiskChoice, Hardware, Inventory, Machine};
+use muster_storage::{State, Timestamp};
 use muster_types::storage::{DiskAction, MachineStorage, StorageDevice};
+
+use super::disk_words;
 
 const NO_LAYOUT: &str = "Param `install-storage` has no layout, so the installer divides the disks as `install-layout` or its hook says.";
 const NOT_DISCOVERED: &str =
@@ -16,7 +18,12 @@ const ONLY_INSTALLER_KNOWS: &str = "Only the installer can tell which disks it t
 const SELECTOR_CHARS_MAX: usize = 200;
 
 /// What the next install does with the disks of a machine.
-pub fn storage(state: &State, machine: &Machine, has_passphrase: bool) -> MachineStorage {
+pub fn storage(
+    state: &State,
+    machine: &Machine,
+    has_passphrase: bool,
+    now: Timestamp,
+) -> MachineStorage {
     let hardware = state.hardware(machine.uuid);
     let bootenv = state
         .install(machine.uuid)
@@ -62,10 +69,32 @@ pub fn storage(state: &State, machine: &Machine, has_passphrase: bool) -> Machin
             }
         }
     }
-    if hardware.is_none() {
-        shown.notes.push(NOT_DISCOVERED.to_owned());
+    match state.inventory(machine.uuid) {
+        Some(inventory) => describe_kept_disks(&mut shown, state, inventory, now),
+        None => shown.notes.push(NOT_DISCOVERED.to_owned()),
     }
     shown
+}
+
+/// A kept disk is formatted if it is empty, so people need to know what is on it.
+fn describe_kept_disks(
+    shown: &mut MachineStorage,
+    state: &State,
+    inventory: &Inventory,
+    now: Timestamp,
+) {
+    let disks = &inventory.sighting.hardware.disks;
+    let kept = shown
+        .devices
+        .iter_mut()
+        .filter(|device| device.action == Some(DiskAction::Keep));
+    for device in kept {
+        if let Some(disk) = disks.iter().find(|disk| disk.name == device.name) {
+            let mut facts = disk.labels();
+            facts.push(disk_words::data_on(state, inventory, disk, now));
+            device.description = Some(facts.join(", "));
+        }
+    }
 }
 
 fn add_choice(shown: &mut MachineStorage, hardware: &Hardware, choice: DiskChoice<'_>) {
@@ -161,6 +190,7 @@ fn known_disk(disk: &Disk, action: DiskAction) -> StorageDevice {
     StorageDevice {
         action: Some(action),
         about: (!facts.is_empty()).then(|| facts.join(", ")),
+        description: (!facts.is_empty()).then(|| facts.join(", ")),
         ..device(0, &disk.name, "disk", Some(disk.mebibytes()))
     }
 }
@@ -222,6 +252,12 @@ impl GroupTree<'_> {
                         .take(SELECTOR_CHARS_MAX)
                         .collect()
                 }),
+                description: Some(
+                    disk_words::selector(selector)
+                        .chars()
+                        .take(SELECTOR_CHARS_MAX)
+                        .collect(),
+                ),
                 ..device(0, &format!("disk{number}"), "disk", None)
             });
         disks.collect()

@@ -1,16 +1,18 @@
 //! What a bulk install does to one machine.
 
+use muster_site::prepare::Warning;
 use muster_site::{dhcp_notes, view};
 use muster_storage::Command;
 use muster_storage::access::Rights;
-use muster_storage::command::PowerCommand;
-use muster_storage::model::{Batch, InstallPhase, Machine, Object, PowerPhase, Record};
+use muster_storage::command::{PowerCommand, PutMode};
+use muster_storage::model::{Batch, InstallPhase, Machine, Object, ObjectKind, PowerPhase, Record};
 use muster_types::Problem;
 use muster_types::bulk::InstallAll;
 use muster_types::query::Force;
 
 use super::action::{Decision, Plan};
 use crate::App;
+use crate::rest::machines::install_inputs::InstallInputs;
 use crate::rest::machines::{boot_iso, redfish};
 use crate::rest::write::{permit, trial};
 
@@ -40,15 +42,22 @@ pub async fn plan(
         redfish::check(app, rights, &netboot)?;
         commands.push(allowed(netboot.into())?);
     }
+    let mut inputs = InstallInputs::read(app, rights, &order.ssh_keys, order.user_data.as_deref())?;
     if let Some(why) =
         cluster.read(|state| state.why_install_skips(machine, bootenv, order.reinstall))
     {
         if !batch.is_some_and(|batch| awaits_netboot(batch, app, stored)) {
             return Ok(Decision::Skip(
-                cluster.read(|state| view::spared(state, machine, why)),
+                cluster.read(|state| view::spared(state, machine, &why)),
             ));
         }
         commands.retain(|command| !matches!(command, Command::OrderInstall { .. }));
+        inputs = None;
+    }
+    let mut given = stored.clone();
+    if let Some(inputs) = &inputs {
+        given = inputs.given_to(app, rights, stored, bootenv)?;
+        commands.insert(0, inputs.put(app, rights, &given, PutMode::Replace)?);
     }
     let mut plan = Plan::new(record, commands);
     if virtual_media {
@@ -56,7 +65,13 @@ pub async fn plan(
     } else {
         plan.warnings = dhcp_notes::before_install(cluster, rights, machine, bootenv);
     }
-    plan.report = trial::before_install(app, rights, stored, bootenv, force).await?;
+    let of_inputs = inputs.into_iter().flat_map(|inputs| inputs.warnings);
+    plan.warnings.extend(of_inputs.map(|text| Warning {
+        kind: ObjectKind::Machine,
+        key: stored.name.clone(),
+        text,
+    }));
+    plan.report = trial::before_install(app, rights, &given, bootenv, force).await?;
     plan.overwritten = Some(cluster.read(|state| view::overwritten(state, machine)));
     Ok(plan.into())
 }

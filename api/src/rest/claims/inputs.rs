@@ -3,13 +3,13 @@
 use std::collections::BTreeMap;
 
 use muster_input::params::ssh_keys;
+use muster_input::user_data::{SIZE_MAX as PARAMS_MAX, UserData};
 use muster_input::{missing_secret, no_value};
 use muster_raft::Purpose;
 use muster_site::cluster_error::OrProblem as _;
 use muster_site::dhcp_notes;
 use muster_site::param_schemas::Declared;
 use muster_site::prepare::misspelt_params;
-use muster_site::user_data::UserData;
 use muster_storage::access::Rights;
 use muster_storage::model::{HIDDEN, MachineClaim, Sealed};
 use muster_types::query::Force;
@@ -20,9 +20,6 @@ use uuid::Uuid;
 
 use crate::App;
 use crate::rest::write::trial::{self, ClaimParams};
-
-/// The most bytes in the params of a claim, with its keys and its user data. Clouds allow 16 to 256 KiB of user data.
-const PARAMS_MAX: usize = 256 << 10;
 
 /// For how many machines the install is tried first. Each trial renders all files of the bootenv.
 const TRIED_MAX: usize = 20;

@@ -6,7 +6,7 @@ use muster_site::{view, visible};
 use muster_storage::Command;
 use muster_storage::access::Target;
 use muster_storage::command::{ClaimCommand, JobOrder, PutMode};
-use muster_storage::model::{MachinePool, Object, ObjectKind};
+use muster_storage::model::{MachineClaim, MachinePool, Object, ObjectKind};
 use muster_storage::state::Plan;
 use muster_types::Problem;
 use muster_types::claims::{
@@ -34,6 +34,25 @@ pub fn bind(handlers: &mut Handlers) {
     handlers.on(&api::LIST_POOL_USAGE, usage);
 }
 
+/// The user data of an earlier install may have secrets, and would reach each holder who brings none.
+fn check_no_user_data(
+    state: &muster_storage::State,
+    machines: &[uuid::Uuid],
+) -> Result<(), Problem> {
+    let with_data = machines
+        .iter()
+        .find(|machine| state.has_secret_user_data(**machine));
+    let Some(machine) = with_data.and_then(|uuid| state.machine_with_uuid(*uuid)) else {
+        return Ok(());
+    };
+    let detail = format!(
+        "machine `{0}` has the user data of an earlier install, which its holders would get; first run \
+         `muster params unset user-data --machine {0}`",
+        machine.name
+    );
+    Err(Problem::new(muster_types::Code::Conflict, detail))
+}
+
 async fn offer(
     State(app): State<Shared>,
     AuthenticatedCaller(caller): AuthenticatedCaller,
@@ -41,6 +60,8 @@ async fn offer(
 ) -> Result<Json<PooledMachinePage>, Problem> {
     let Offer { pool, machines } = body.read()?;
     let machines = named(&app, caller.rights(), &machines)?;
+    app.cluster
+        .read(|state| check_no_user_data(state, &machines))?;
     let mut command = Command::from(ClaimCommand::Offer {
         pool: pool.clone(),
         machines: machines.clone(),
@@ -56,11 +77,15 @@ async fn offer(
         let mode = PutMode::Create;
         command = Command::Many(vec![Command::Put { object, mode }, command]);
     }
-    let cleared = app
-        .cluster
-        .read(|state| set_aside_warnings(state, &pool, &machines));
+    let warnings = app.cluster.read(|state| {
+        [
+            set_aside_warnings(state, &pool, &machines),
+            own_input_warnings(state, &machines),
+        ]
+        .concat()
+    });
     write(&app, caller.clone(), None, command).await?;
-    caller.use_warnings.add(cleared);
+    caller.use_warnings.add(warnings);
     let mut answer = changed(&app, &caller, &machines);
     for power in [true, false] {
         let plan = app
@@ -87,6 +112,32 @@ fn set_aside_warnings(state: &muster_storage::State, pool: &str, machines: &[Uui
             let name = &machine.name;
             format!("machine `{name}` is set aside; this request clears that mark")
         })
+        .collect()
+}
+
+/// The keys and the user data that machines have as their own params, as an install leaves them.
+fn own_input_warnings(state: &muster_storage::State, machines: &[Uuid]) -> Vec<String> {
+    let new = machines
+        .iter()
+        .filter(|uuid| state.pooled(**uuid).is_none());
+    let machines = Vec::from_iter(new.filter_map(|uuid| state.machine_with_uuid(*uuid)));
+    let warning = |param: &str| {
+        let having = machines.iter().filter(|machine| {
+            machine.params.contains_key(param) || machine.sealed.contains_key(param)
+        });
+        let names = Some(muster_storage::listing::some_of(
+            having.map(|machine| &machine.name),
+            5,
+        ))
+        .filter(|names| !names.is_empty())?;
+        Some(format!(
+            "{names}: a holder who brings no `{param}` gets the machine's own; to remove that, run \
+             `muster params unset {param} --machine NAME`"
+        ))
+    };
+    [MachineClaim::SSH_KEYS, MachineClaim::USER_DATA]
+        .into_iter()
+        .filter_map(warning)
         .collect()
 }
 

@@ -140,8 +140,12 @@ async fn accept(
         }
         found => plan(rights, state, &found?.sighting, acceptance),
     })?;
+    let hurts = caller
+        .hurts(&app, &[Object::Machine(machine.clone())], &[])
+        .await;
     write(&app, caller, None, Command::Many(commands)).await?;
     Ok(Json(Accepted {
+        warnings: muster_site::prepare::told_of_hurts(&hurts),
         machine: machine.name,
         macs: machine.macs.iter().map(Mac::to_string).collect(),
     }))
@@ -259,6 +263,6 @@ async fn hardware(
             let why = format!("machine `{0}` has not reported its hardware; run `muster machines boot {0} --bootenv discovery`, and restart it", machine.name);
             Problem::new(Code::NotFound, why)
         };
-        state.inventory(machine.uuid).map(|it| Json(view::inventory(it))).ok_or_else(missing)
+        state.inventory(machine.uuid).map(|it| Json(view::inventory_with_notes(state, it, app.cluster.now()))).ok_or_else(missing)
     })
 }

@@ -16,6 +16,7 @@ use muster_types::values::Page;
 use muster_types::{Code, Problem, fields};
 use uuid::Uuid;
 
+use super::install_inputs::{self, InstallInputs};
 use super::new_machine;
 use crate::access::Access;
 use crate::rest::handlers::Encoded;
@@ -84,9 +85,21 @@ async fn order(
             .cluster
             .read(|state| state.boots_by_virtual_media(machine.uuid));
     let created = is_new.then(|| Object::Machine(machine.clone()));
-    let command = checked_command(&app, rights, machine.uuid, created.clone(), &order).await?;
+    let inputs = InstallInputs::read(&app, rights, &order.ssh_keys, order.user_data.as_deref())?;
+    let (machine, writes) = machine_writes(
+        &app,
+        rights,
+        machine,
+        is_new,
+        inputs.as_ref(),
+        &order.bootenv,
+    )?;
+    let command = checked_command(&app, rights, machine.uuid, writes, &order).await?;
     let report = trial::before_install(&app, rights, &machine, &order.bootenv, force).await?;
     caller.tried(report.as_ref());
+    if let Some((dry_run, inputs)) = caller.dry_run.as_ref().zip(inputs.as_ref()) {
+        dry_run.warn(inputs.warnings.clone());
+    }
     let mut warnings = match is_new {
         true => caller.hurts(&app, created.as_slice(), &[]).await,
         false => Vec::new(),
@@ -118,24 +131,49 @@ async fn order(
     let mut body = app.cluster.read(|state| view::install(state, &install));
     body.warnings = report.map(|report| report.warnings()).unwrap_or_default();
     body.warnings.extend(prepare::told(&warnings));
+    body.warnings
+        .extend(inputs.into_iter().flat_map(|inputs| inputs.warnings));
     Ok(Encoded::created(
         location(&["machines", &machine.name, "install"]),
         body,
     ))
 }
 
-/// The one write of an install, with the machine if that is `created`, and with its network boot if the order has one.
+/// The machine as it will be installed, and the commands that create it or give it its inputs.
+fn machine_writes(
+    app: &App,
+    rights: &Rights,
+    machine: Machine,
+    is_new: bool,
+    inputs: Option<&InstallInputs>,
+    bootenv: &str,
+) -> Result<(Machine, Vec<Command>), Problem> {
+    let mode = if is_new {
+        PutMode::Create
+    } else {
+        PutMode::Replace
+    };
+    let Some(inputs) = inputs else {
+        let object = Object::Machine(machine.clone());
+        return Ok((
+            machine,
+            Vec::from_iter(is_new.then_some(Command::Put { object, mode })),
+        ));
+    };
+    let given = inputs.given_to(app, rights, &machine, bootenv)?;
+    let mut writes = Vec::from_iter((!is_new).then(|| install_inputs::unchanged(app, &machine)));
+    writes.push(inputs.put(app, rights, &given, mode)?);
+    Ok((given, writes))
+}
+
+/// The one write of an install: the `writes` of its machine, the install, and its network boot if the order has one.
 async fn checked_command(
     app: &App,
     rights: &Rights,
     machine: Uuid,
-    created: Option<Object>,
+    writes: Vec<Command>,
     order: &InstallOrder,
 ) -> Result<Command, Problem> {
-    let create = created.map(|object| Command::Put {
-        object,
-        mode: PutMode::Create,
-    });
     let install = Command::OrderInstall {
         machine,
         bootenv: order.bootenv.clone(),
@@ -144,11 +182,9 @@ async fn checked_command(
     let netboot = PowerCommand::netboot(machine, order.virtual_media, None);
     super::redfish::check(app, rights, &netboot)?;
     let netboot = (order.power || order.virtual_media).then(|| Command::from(netboot));
-    let command = match (create, netboot) {
-        (None, None) => install,
-        (create, netboot) => {
-            Command::Many(create.into_iter().chain([install]).chain(netboot).collect())
-        }
+    let command = match (writes.is_empty(), netboot) {
+        (true, None) => install,
+        (_, netboot) => Command::Many(writes.into_iter().chain([install]).chain(netboot).collect()),
     };
     permit::command(app, rights, &command)?;
     if order.virtual_media {

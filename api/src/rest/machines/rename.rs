@@ -3,12 +3,11 @@
 use axum::Json;
 use axum::extract::State;
 use muster_site::cluster_error::OrProblem as _;
+use muster_site::machine_references::{self, MachineReference};
 use muster_site::prepare;
 use muster_storage::access::{Rights, Target, Verb};
 use muster_storage::command::MachineRename;
-use muster_storage::model::{
-    DelegateTo, Machine, Object, ObjectKind, RecordValue, Role, SetName, Workflow, Zone,
-};
+use muster_storage::model::{Machine, Object, ObjectKind, SetName};
 use muster_storage::{Command, Revision};
 use muster_types::machines::{NewName, RENAME_MACHINE, RenamedMachine};
 use muster_types::{Code, Problem};
@@ -95,7 +94,7 @@ async fn try_rename(
         Ok::<_, Problem>((
             machine.clone(),
             read,
-            stale_references(rights, state, &machine.name, request),
+            stale_references(rights, state, machine, request),
         ))
     })?;
     let uuid = machine.uuid;
@@ -132,66 +131,40 @@ async fn try_rename(
     })
 }
 
-/// A warning for each site file, role, workflow and zone that has the old name, as far as the user may read them.
+/// A warning for each place that has the old name, as far as the user may read it.
 fn stale_references(
     rights: &Rights,
     state: &muster_storage::State,
-    old: &str,
+    machine: &Machine,
     request: RenameRequest<'_>,
 ) -> Vec<String> {
-    if old == request.name {
-        return Vec::new();
-    }
-    let files = state
-        .sets_of(ObjectKind::Machine, old)
-        .filter(|applied| Some(&applied.set) != request.by_set)
-        .map(|applied| match &applied.file {
-            Some(file) => format!("site file `{file}`"),
-            None => format!("a site file of set `{}`", applied.set),
-        });
-    let roles = state.all::<Role>().filter(|role| selects(role, old));
-    let workflows = state
-        .all::<Workflow>()
-        .filter(|workflow| delegates_to(workflow, old));
-    let zones = state.all::<Zone>().filter(|zone| has_alias_for(zone, old));
-    let objects = roles
-        .map(|role| (ObjectKind::Role, &role.name))
-        .chain(workflows.map(|workflow| (ObjectKind::Workflow, &workflow.name)))
-        .chain(zones.map(|zone| (ObjectKind::Zone, &zone.name)))
-        .filter(|(kind, key)| rights.may(Verb::Read, &Target::named(*kind, key.as_str())))
-        .map(|(kind, key)| format!("{kind} `{key}`"));
-    files
-        .chain(objects)
-        .map(|place| format!("{place} names this machine as `{old}`; change it there too"))
-        .collect()
-}
-
-fn has_alias_for(zone: &Zone, machine: &str) -> bool {
-    let names = [machine.to_owned(), format!("{machine}.{}", zone.name)];
-    zone.records
-        .iter()
-        .any(|record| match record.read(&zone.name) {
-            Ok(RecordValue::Cname(target)) => {
-                names.iter().any(|name| name.eq_ignore_ascii_case(&target))
-            }
-            _ => false,
+    let renamed = Machine {
+        name: request.name.to_owned(),
+        ..machine.clone()
+    };
+    let place = |reference| match reference {
+        MachineReference::SiteFile(set, _) if Some(&set) == request.by_set => None,
+        MachineReference::SiteFile(_, Some(file)) => Some(format!("site file `{file}`")),
+        MachineReference::SiteFile(set, None) => Some(format!("a site file of set `{set}`")),
+        MachineReference::NamedBy(kind, key) => {
+            let target = Target::object(state, &state.object(kind, &key)?.object);
+            rights
+                .may(Verb::Read, &target)
+                .then(|| format!("{kind} `{key}`"))
+        }
+        MachineReference::Network(_)
+        | MachineReference::ReservedFor(..)
+        | MachineReference::LeasedTo(..) => None,
+    };
+    let broken = machine_references::broken_by(state, machine, &renamed);
+    broken
+        .into_iter()
+        .filter_map(place)
+        .map(|place| {
+            format!(
+                "{place} names this machine as `{}`; change it there too",
+                machine.name
+            )
         })
-}
-
-fn selects(role: &Role, machine: &str) -> bool {
-    let mut names = role
-        .rules
-        .iter()
-        .flat_map(|rule| rule.names.iter().flatten());
-    names.any(|name| name == machine)
-}
-
-fn delegates_to(workflow: &Workflow, machine: &str) -> bool {
-    let mut delegates = workflow
-        .all_steps()
-        .filter_map(|step| step.delegate_to.as_ref());
-    delegates.any(|delegate| match delegate {
-        DelegateTo::Short(name) => name == machine,
-        DelegateTo::Long(delegation) => delegation.on == machine,
-    })
+        .collect()
 }

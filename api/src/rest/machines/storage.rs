@@ -37,7 +37,7 @@ async fn storage(
                 "you may not read all params that choose this machine's disks; ask for `read` on them and on its profiles",
             ));
         }
-        Ok(Json(view::storage(state, machine, has_passphrase(state, &keyring, machine))))
+        Ok(Json(view::storage(state, machine, has_passphrase(state, &keyring, machine), app.cluster.now())))
     })
 }
 

@@ -217,13 +217,16 @@ impl Progress {
         };
         // One write can change the power of a machine several times.
         let mut listed = BTreeSet::new();
-        let mut created = BTreeSet::new();
+        let (mut created, mut updated) = (BTreeSet::new(), BTreeSet::new());
         let changes = changes.filter(|change| match &change.subject {
             Subject::Power(power) => listed.insert(power.machine),
-            // An install changes the bootenv of the machine that it has just created.
+            // An install changes the bootenv of the machine that it has just created, or has given its user data.
             Subject::Object(Object::Machine(machine)) => match change.action {
                 Action::Created => created.insert(machine.uuid),
-                Action::Updated | Action::Deleted => !created.contains(&machine.uuid),
+                Action::Updated => {
+                    !created.contains(&machine.uuid) && updated.insert(machine.name.clone())
+                }
+                Action::Deleted => !created.contains(&machine.uuid),
             },
             _ => true,
         });

@@ -1,12 +1,10 @@
 //! On a network without IPv4, real UEFI firmware boots the systems that Muster builds.
 
-use std::fs;
-
 use anyhow::{Result, ensure};
 use muster_chaos::lab::cluster::Cluster;
 use muster_chaos::lab::ipv6::{self, Families};
 use muster_chaos::lab::machine::{Firmware, Machine};
-use muster_chaos::lab::payload::{self, Installer};
+use muster_chaos::lab::payload;
 use muster_chaos::lab::{self, Host, Lab, machine_disk};
 use serde_json::Value;
 
@@ -74,13 +72,8 @@ impl Site {
 
     /// Imports the small image with the installer for virtual machines, as `media add image` would build them.
     fn import_small_image(&self) -> Result<()> {
-        let installer = Installer::assemble()?;
         let folder = self.cluster.lab().dir().join("medium");
-        fs::create_dir(&folder)?;
-        fs::copy(installer.kernel(), folder.join("vmlinuz"))?;
-        fs::copy(installer.initrd(), folder.join("initrd.img"))?;
-        fs::copy(payload::small_image()?, folder.join("disk.img.gz"))?;
-        fs::write(folder.join("about.txt"), "version: lab\nipv6: yes\n")?;
+        payload::write_small_medium(&folder)?;
         self.muster(&format!("media import {} --as image", folder.display()))
             .map(drop)
     }

@@ -12,6 +12,8 @@ mod leader_dies;
 mod loaders;
 mod local_disk;
 mod package;
+mod pages;
+mod readme;
 mod try_os;
 mod tutorial;
 mod unknown_machine;

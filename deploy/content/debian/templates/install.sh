@@ -6,6 +6,7 @@ self=/tmp/install.sh
 files=/tmp/muster
 
 {% include "common/report.sh" %}
+{% include "common/host-keys.sh" %}
 {% include "debian/failures.sh" %}
 {% include "debian/start.sh" %}
 {% include "debian/disks.sh" %}

@@ -141,6 +141,7 @@ stage_system() {
     {%- if infiniband %}
     write_infiniband
     {%- endif %}
+    muster_host_keys /target
     {%- if params["install-agent"] and agent is defined %}
     unasked sh -c {{ agent.install | shell }} || fail "The agent of param install-agent could not be installed: status $?."
     {%- endif %}

@@ -23,6 +23,7 @@ muster_failed=/tmp/muster/failed muster_notes=/tmp/muster/notes
 {%- if params["install-agent"] %}
 {% include "common/agent.sh" %}
 {%- endif %}
+{% include "common/host-keys.sh" %}
 fail() {
     muster_report failed "$1"
     exit 1
@@ -69,6 +70,7 @@ set_up_system() {
 {%- if params.repositories %}
     muster_apt_repositories /target || fail "The repositories could not be added."
 {%- endif %}
+    muster_host_keys /target
 {%- if params["install-agent"] %}
     muster_agent chroot /target || exit 1
 {%- endif %}

@@ -47,6 +47,8 @@ cd /target
 {%- set keep %}{% include "common/keep-args.sh" %}{% endset %}
 curtin in-target --target=/target -- sh -ec {{ keep | trim | shell }}
 {%- endif %}
+{% include "common/host-keys.sh" -%}
+muster_host_keys /target
 {% if params["install-agent"] and agent is defined %}{% include "common/agent.sh" -%}
 muster_agent curtin in-target --target=/target --
 {% endif -%}

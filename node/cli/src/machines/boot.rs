@@ -44,7 +44,7 @@ pub async fn provide(
         .find(|it| it.has(ObjectKind::Bootenv, bootenv))
         .map(|it| &it.name)
     else {
-        return Ok(None);
+        return check_is_no_family(&catalog, bootenv).map(|()| None);
     };
     let content = match content::ensure_in(context, name, mode).await {
         Err(Error::Api(ClientError::OlderNode(_))) => return Ok(None),
@@ -55,6 +55,22 @@ pub async fn provide(
         .find(|it| mode.dry_run && it.name == bootenv)
         .cloned();
     Ok(found.map(|bootenv| Foreseen { bootenv, content }))
+}
+
+/// Names the built-in bootenvs that somebody may mean by a name without a version, such as `ubuntu`.
+fn check_is_no_family(catalog: &Catalog, bootenv: &str) -> Result<(), Error> {
+    let start = format!("{}-", bootenv.to_lowercase());
+    let all = catalog
+        .iter()
+        .flat_map(|pack| &pack.bootenvs)
+        .map(|built_in| built_in.name.as_str());
+    match Vec::from_iter(all.filter(|name| name.starts_with(&start))).as_slice() {
+        [] => Ok(()),
+        versions => Err(Error::NotFound(format!(
+            "bootenv `{bootenv}` does not exist; choose one of {}",
+            versions.join(", ")
+        ))),
+    }
 }
 
 /// A bootenv that a real run would install first. The cluster cannot try out a write that needs it.

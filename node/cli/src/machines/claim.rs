@@ -1,11 +1,9 @@
 //! `muster machines claim`.
 
-use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::Args;
 use muster_client::{Call, Error as ClientError};
-use muster_input::params::ssh_keys;
 use muster_types::Code;
 use muster_types::claims::{
     CLAIM_MACHINES, Claim, ClaimedMachine, ClaimsQuery, LIST_CLAIMS, NewClaim,
@@ -14,11 +12,12 @@ use muster_types::machines::Phase;
 use muster_types::power::Progress;
 use serde_json::{Value, json};
 
+use super::os_inputs::OsInputFiles;
 use crate::duration::{Timeout, duration};
 use crate::jobs::params::Params;
 use crate::requests::{forced, items, read};
 use crate::resource::{Mode, Selector, until};
-use crate::{Context, Error, file_text};
+use crate::{Context, Error};
 
 const GO_ON: &str = "the same command goes on, and keeps the machines that the holder has";
 
@@ -66,12 +65,8 @@ pub struct ClaimInputs {
     /// Install the machines with this bootenv.
     #[arg(long, value_name = "NAME")]
     bootenv: Option<String>,
-    /// Let the public SSH keys in this file log in. Repeat the flag for several.
-    #[arg(long = "ssh-key-file", value_name = "FILE")]
-    ssh_key_files: Vec<PathBuf>,
-    /// Give this file to the OS as user data; `-` for standard input. It may be gzip, and is stored as a secret.
-    #[arg(long, value_name = "FILE")]
-    user_data_file: Option<PathBuf>,
+    #[command(flatten)]
+    files: OsInputFiles,
     #[command(flatten)]
     params: Params,
 }
@@ -79,11 +74,11 @@ pub struct ClaimInputs {
 impl ClaimInputs {
     /// A claim that has only these inputs.
     pub async fn read(self, context: &Context) -> Result<NewClaim, Error> {
-        let user_data = self.user_data_file.as_deref().map(file_text::user_data);
+        let inputs = self.files.read()?;
         Ok(NewClaim {
             bootenv: self.bootenv,
-            ssh_keys: keys_in(&self.ssh_key_files)?,
-            user_data: user_data.transpose()?,
+            ssh_keys: inputs.ssh_keys,
+            user_data: inputs.user_data,
             params: self.params.read(context).await?,
             ..NewClaim::default()
         })
@@ -122,15 +117,6 @@ pub async fn run(context: &Context, options: ClaimOptions) -> Result<(), Error> 
     let answer = options.timeout.limit(ready, GO_ON).await?;
     print(context, &answer)?;
     verdict(&read(&answer)?)
-}
-
-pub fn keys_in(files: &[PathBuf]) -> Result<Vec<String>, Error> {
-    let mut keys = Vec::new();
-    for file in files {
-        let found = ssh_keys::read(&file_text::text(file)?);
-        keys.extend(found.map_err(|why| Error::Usage(format!("{}: {why}", file.display())))?);
-    }
-    Ok(keys)
 }
 
 /// Claims the machines as soon as the pool has them.

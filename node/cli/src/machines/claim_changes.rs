@@ -7,7 +7,7 @@ use clap::Args;
 use muster_client::Call;
 use muster_types::claims::{ClaimExtension, ClaimTransfer, EXTEND_CLAIM, TRANSFER_CLAIMS};
 
-use super::{claim, pools};
+use super::pools;
 use crate::duration::duration;
 use crate::requests::warn;
 use crate::resource::Mode;
@@ -67,7 +67,7 @@ pub async fn transfer(context: &Context, options: TransferOptions) -> Result<(),
     let transfer = ClaimTransfer {
         holder: options.holder,
         user: options.to,
-        ssh_keys: claim::keys_in(&options.ssh_key_files)?,
+        ssh_keys: super::os_inputs::keys_in(&options.ssh_key_files)?,
     };
     let call = Call::to(&TRANSFER_CLAIMS, &[]).body(&transfer).newer();
     let effect = format!(

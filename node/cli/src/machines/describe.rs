@@ -217,12 +217,24 @@ impl Description {
 }
 
 fn os(disk: &DiskState) -> String {
-    let (writer, when) = (
-        shown("", &disk.bootenv),
+    let (title, when) = (
+        shown("", &disk.title.as_ref().or(disk.bootenv.as_ref())),
         disk.since.as_ref().map(ago).unwrap_or_default(),
     );
+    let medium = disk
+        .medium
+        .as_ref()
+        .map(|medium| format!(" from medium {medium}"));
+    let version = disk
+        .medium_version
+        .as_ref()
+        .map(|version| format!(", version {version}"));
     match disk.contents {
-        DiskContents::Os => format!("{writer}, installed {when}"),
+        DiskContents::Os => format!(
+            "{title}, installed {when}{}{}",
+            medium.unwrap_or_default(),
+            version.unwrap_or_default()
+        ),
         DiskContents::Erased => format!("none, erased {when}"),
         DiskContents::PartlyWritten => "its disk may be partly written".to_owned(),
         _ => "unknown".to_owned(),
@@ -231,7 +243,7 @@ fn os(disk: &DiskState) -> String {
 
 fn single_disk(disk: &SingleDisk) -> String {
     let (writer, when) = (
-        shown("", &disk.bootenv),
+        shown("", &disk.title.as_ref().or(disk.bootenv.as_ref())),
         disk.since.as_ref().map(ago).unwrap_or_default(),
     );
     let contents = match disk.contents {

@@ -140,6 +140,7 @@ async fn accept(
         && !context.printer.for_programs()
     {
         let accepted = context.client.ask(call(key)).await?;
+        crate::requests::warn(&accepted.warnings);
         return context.printer.done(&format!(
             "it is machine {} now, with the MACs {}",
             accepted.machine,
@@ -242,7 +243,11 @@ async fn hardware(
     }
     let show = |json: &Value| {
         let inventory: Inventory = read(json)?;
-        let mut text = summary(&inventory.hardware, &shown("seen_at", &inventory.seen_at));
+        let mut text = summary(
+            &inventory.hardware,
+            &shown("seen_at", &inventory.seen_at),
+            &inventory.disk_notes,
+        );
         if !inventory.changes.is_empty() {
             text += &format!("\n{}", table(&inventory.changes, &columns));
         }
@@ -257,7 +262,33 @@ async fn hardware(
     .await
 }
 
-fn summary(hardware: &Hardware, seen: &str) -> String {
+/// `notes` say what is known of the data on each disk. Without them, only the inventory tells.
+fn disk_table(hardware: &Hardware, notes: &[String]) -> String {
+    let rows = hardware.disks.iter().enumerate().map(|(position, disk)| {
+        let found = if disk.blank {
+            "no data found"
+        } else {
+            "may have data"
+        };
+        let mut row = to_json(disk);
+        row["contents"] = notes.get(position).map_or(found, String::as_str).into();
+        row
+    });
+    table(
+        &Vec::from_iter(rows),
+        &[
+            "name",
+            "size_mb",
+            "model",
+            "serial",
+            "wwn",
+            "removable",
+            "contents",
+        ],
+    )
+}
+
+fn summary(hardware: &Hardware, seen: &str, disk_notes: &[String]) -> String {
     let secure = if hardware.secure_boot {
         ", Secure Boot"
     } else {
@@ -305,18 +336,7 @@ fn summary(hardware: &Hardware, seen: &str) -> String {
                 .map(|(name, it)| vec![name.to_owned(), it.trim().to_owned()])
                 .collect()
         ),
-        table(
-            &hardware.disks,
-            &[
-                "name",
-                "size_mb",
-                "model",
-                "serial",
-                "wwn",
-                "removable",
-                "blank"
-            ]
-        ),
+        disk_table(hardware, disk_notes),
         table(
             &hardware.cards,
             &["name", "mac", "driver", "speed_mbps", "switch", "port"]

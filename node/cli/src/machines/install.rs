@@ -1,6 +1,7 @@
 //! `muster machines install`.
 
 mod follow;
+mod summary;
 
 use std::collections::BTreeMap;
 
@@ -12,16 +13,17 @@ use muster_types::machines::{INSTALL_MACHINE, Install, InstallOrder, Phase};
 use muster_types::values::to_json;
 
 use super::boot::{Foreseen, provide};
+use super::os_inputs::{OsInputFiles, OsInputs};
 use super::power::{self, Pace};
 use crate::duration::Timeout;
-use crate::output::ago;
+use crate::output::{ago, grouped};
 use crate::overview::{self, Overview};
 use crate::requests::{forced, if_allowed, warn};
 use crate::resource::Machines;
 use crate::resource::bulk::Many;
 use crate::resource::consent::Consent;
 use crate::resource::outcomes::Outcomes;
-use crate::{Context, Error, compat, media};
+use crate::{Context, Error, compat, media, progress};
 use follow::FollowedInstall;
 
 /// What `install` takes.
@@ -40,6 +42,11 @@ pub struct InstallOptions {
     /// Install the machine with this bootenv.
     #[arg(long, value_name = "NAME")]
     bootenv: String,
+    #[command(flatten)]
+    input_files: OsInputFiles,
+    /// What these files have.
+    #[arg(skip)]
+    inputs: OsInputs,
     /// Also boot the machine from the network now, through its BMC. If it does not fetch its kernel, it is cycled again.
     #[arg(long)]
     power: bool,
@@ -73,6 +80,7 @@ pub async fn run(context: &Context, mut options: InstallOptions) -> Result<(), E
     if Bootenv::is_built_in(&options.bootenv) {
         return Err(Error::NotFound(options.installs_nothing()));
     }
+    options.inputs = options.input_files.read()?;
     options.check_names(context).await?;
     if let Some(foreseen) = provide(context, &options.bootenv, mode).await? {
         return options.foresee(context, &foreseen).await;
@@ -85,6 +93,14 @@ pub async fn run(context: &Context, mut options: InstallOptions) -> Result<(), E
     result.map_err(|error| match error {
         Error::Api(error) if compat::lacks_field(&error, "macs") => {
             ClientError::OlderNode("--mac: the node".to_owned()).into()
+        }
+        Error::Api(error)
+            if ["ssh_keys", "user_data"]
+                .iter()
+                .any(|field| compat::lacks_field(&error, field)) =>
+        {
+            ClientError::OlderNode("--ssh-key-file and --user-data-file: the node".to_owned())
+                .into()
         }
         error => error,
     })
@@ -140,6 +156,8 @@ impl InstallOptions {
             power: self.power,
             virtual_media: self.virtual_media,
             macs: self.macs.clone(),
+            ssh_keys: self.inputs.ssh_keys.clone(),
+            user_data: self.inputs.user_data.clone(),
         };
         forced(
             Call::to(&INSTALL_MACHINE, &[machine]).body(&order),
@@ -207,7 +225,7 @@ impl InstallOptions {
             }
             return context.printer.done(&format!(
                 "{machine} already has {}; to erase it and install it again, add --reinstall",
-                self.bootenv
+                known.os().unwrap_or(&self.bootenv)
             ));
         }
         if self.wait {
@@ -240,6 +258,7 @@ impl InstallOptions {
                 "{machine}: this install was requested {}",
                 ago(&install.ordered_at)
             ))?;
+            self.warn_of_unused_inputs(&[machine.to_owned()]);
             install.clone()
         } else {
             self.ask(context, machine, known).await?;
@@ -248,11 +267,24 @@ impl InstallOptions {
             context.printer.done(&self.requested(machine))?;
             install
         };
-        let ended = self.follow(context, vec![install]).await?;
-        if let Some(followed) = ended.first().filter(|_| context.printer.for_programs()) {
+        let (all, ended) = self.follow(context, vec![install]).await;
+        if let Some(followed) = all
+            .first()
+            .filter(|_| ended.is_ok() && context.printer.for_programs())
+        {
             context.printer.object(&to_json(&followed.install))?;
         }
-        follow::conclude(context, &ended).await
+        summary::conclude(context, &all, ended).await
+    }
+
+    /// A machine gets keys and user data only with a new request.
+    fn warn_of_unused_inputs(&self, machines: &[String]) {
+        if !machines.is_empty() && !self.inputs.is_empty() {
+            warn(&[format!(
+                "{}: no new install is requested, so the keys and the user data stay as they were",
+                grouped::names(machines)
+            )]);
+        }
     }
 
     /// The install of a machine, if all that this command asks for is requested. So an interrupted wait can go on.
@@ -272,14 +304,27 @@ impl InstallOptions {
         (self.has_macs(machine) && has_attempts && (is_started || !self.power)).then_some(install)
     }
 
+    /// What has become of the installs, and why the wait was given up before all had ended.
     async fn follow(
         &self,
         context: &Context,
-        installs: Vec<Install>,
-    ) -> Result<Vec<FollowedInstall>, Error> {
-        self.timeout
-            .limit(follow::until_ended(context, installs), follow::GOES_ON)
-            .await
+        mut installs: Vec<Install>,
+    ) -> (Vec<FollowedInstall>, Result<(), Error>) {
+        installs.sort_by(|left, right| left.machine.cmp(&right.machine));
+        let mut all = Vec::from_iter(installs.into_iter().map(FollowedInstall::new));
+        let is_rack_on_terminal = all.len() > 1 && context.printer.is_brief();
+        let in_time = self
+            .timeout
+            .limit(follow::until_ended(context, &mut all), follow::GOES_ON);
+        let ended = tokio::select! {
+            ended = in_time => ended,
+            Ok(()) = tokio::signal::ctrl_c(), if is_rack_on_terminal => {
+                eprintln!("");
+                Err(Error::Interrupted(follow::GOES_ON.to_owned()))
+            }
+        };
+        progress::set_counts(None);
+        (all, ended)
     }
 
     async fn install_many(&self, context: &Context) -> Result<(), Error> {
@@ -292,6 +337,8 @@ impl InstallOptions {
             virtual_media: self.virtual_media,
             at_once: self.power.then_some(self.pace.at_once),
             batch: batch.clone(),
+            ssh_keys: self.inputs.ssh_keys.clone(),
+            user_data: self.inputs.user_data.clone(),
         };
         let verb = if self.power {
             "cycle and install"
@@ -310,6 +357,7 @@ impl InstallOptions {
             )
             .await?;
         (outcomes.are_requests, outcomes.would_repeat) = (true, self.reinstall);
+        self.warn_of_unused_inputs(&outcomes.keys_with(&Outcome::Unchanged));
         if let Some(batch) = batch.filter(|_| self.waits_for_power()) {
             power::follow(context, &batch, &mut outcomes).await?;
         }
@@ -327,23 +375,21 @@ impl InstallOptions {
             ));
         }
         let installs = self.installs_to_follow(context, &outcomes).await?;
-        let (requests, ended);
-        if context.printer.for_programs() {
-            ended = self.follow(context, installs).await;
-            let by_name: BTreeMap<&String, &Install> = ended
-                .iter()
-                .flatten()
-                .map(|followed| (&followed.install.machine, &followed.install))
-                .collect();
-            for item in &mut outcomes.items {
-                item.json["install"] = to_json(&by_name.get(&item.key));
-            }
-            requests = outcomes.report(context, self.consent.mode);
-        } else {
-            requests = outcomes.report(context, self.consent.mode);
-            ended = self.follow(context, installs).await;
+        if !context.printer.for_programs() {
+            let requests = outcomes.report(context, self.consent.mode);
+            let (all, ended) = self.follow(context, installs).await;
+            return summary::conclude(context, &all, ended).await.and(requests);
         }
-        follow::conclude(context, &ended?).await.and(requests)
+        let (all, ended) = self.follow(context, installs).await;
+        let known = all.iter().filter(|_| ended.is_ok());
+        let by_name = BTreeMap::from_iter(
+            known.map(|followed| (&followed.install.machine, &followed.install)),
+        );
+        for item in &mut outcomes.items {
+            item.json["install"] = to_json(&by_name.get(&item.key));
+        }
+        let requests = outcomes.report(context, self.consent.mode);
+        summary::conclude(context, &all, ended).await.and(requests)
     }
 
     /// Those that were requested now, and those that were skipped because they are under way.
@@ -352,15 +398,8 @@ impl InstallOptions {
         context: &Context,
         outcomes: &Outcomes,
     ) -> Result<Vec<Install>, Error> {
-        let with_outcome = async |outcome: Outcome| {
-            let names: Vec<String> = outcomes
-                .items
-                .iter()
-                .filter(|item| item.outcome == outcome)
-                .map(|item| item.key.clone())
-                .collect();
-            overview::by(context, "name", &names).await
-        };
+        let with_outcome =
+            async |outcome| overview::by(context, "name", &outcomes.keys_with(&outcome)).await;
         let requested = with_outcome(Outcome::Done)
             .await?
             .into_iter()

@@ -56,7 +56,11 @@ fn row(device: &StorageDevice, branch: &str) -> Vec<String> {
         device.file_system.clone().unwrap_or_default(),
         device.mount.clone().unwrap_or_default(),
         action.unwrap_or_default().to_owned(),
-        device.about.clone().unwrap_or_default(),
+        device
+            .description
+            .clone()
+            .or(device.about.clone())
+            .unwrap_or_default(),
     ]
 }
 

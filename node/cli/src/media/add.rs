@@ -202,7 +202,10 @@ impl Adding<'_> {
             out.path(),
         )?;
         let mut source = super::open(out.path())?;
-        let medium = self.describe(&mut source)?;
+        let mut medium = self.describe(&mut source)?;
+        if let Some(title) = build.title(recipe).filter(|_| !self.destination.is_named()) {
+            medium.facts.insert(Medium::TITLE.to_owned(), title);
+        }
         self.destination.store(medium, source, None).await
     }
 

@@ -76,6 +76,21 @@ impl Options {
             || !self.packages.is_empty()
             || self.rebuild
     }
+
+    /// What to call the OS of an image: the name of its file without the endings, or the OS that the scripts build.
+    pub fn title(&self, recipe: &Recipe) -> Option<String> {
+        const ENDINGS: [&str; 8] = [
+            ".gz", ".xz", ".zst", ".tgz", ".tar", ".img", ".raw", ".qcow2",
+        ];
+        let Some(file) = self.disk.as_ref().or(self.root.iter().flatten().next()) else {
+            return (*recipe == Recipe::Disk).then(|| "Debian 12".to_owned());
+        };
+        let name = file.file_name()?.to_str()?;
+        let stem = ENDINGS.iter().fold(name, |name, ending| {
+            name.strip_suffix(ending).unwrap_or(name)
+        });
+        Some(stem.to_owned())
+    }
 }
 
 /// Fills the empty directory `out` with the files of a medium. The scripts show their progress on stderr.

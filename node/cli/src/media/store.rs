@@ -23,6 +23,9 @@ pub struct StoreOptions {
     /// Give the installer image this name [default: that of its OS, with `-arm64` for arm64].
     #[arg(long)]
     name: Option<String>,
+    /// What lists call the OS of the machines that it installs, such as "Debian 12".
+    #[arg(long, value_name = "TEXT")]
+    title: Option<String>,
     /// Replace another build that has this name, without asking.
     #[arg(long, visible_alias = "yes", short = 'y')]
     replace: bool,
@@ -73,6 +76,11 @@ impl<'a> Destination<'a> {
             stored,
             pending: BTreeMap::new(),
         })
+    }
+
+    /// Whether somebody has chosen the name of the medium.
+    pub fn is_named(&self) -> bool {
+        self.options.name.is_some()
     }
 
     /// The present medium, if it is complete and has this ISO.
@@ -133,6 +141,15 @@ impl<'a> Destination<'a> {
             .known
             .as_ref()
             .filter(|known| !is_same_build(known, &medium));
+        let same_build = self.known.as_ref().filter(|_| replaced.is_none());
+        if let Some(title) = self
+            .options
+            .title
+            .as_ref()
+            .or_else(|| same_build?.facts.get(Medium::TITLE))
+        {
+            medium.facts.insert(Medium::TITLE.to_owned(), title.clone());
+        }
         if let Some(known) = &self.known {
             medium.description.clone_from(&known.description);
             // An import knows less about the same files than a mirror did.

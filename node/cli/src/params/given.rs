@@ -5,10 +5,12 @@ use std::path::PathBuf;
 use clap::Args;
 use muster_input::params::{self, Fitted, is_hash, ssh_keys, takes};
 use muster_input::read::{self, Content, Node};
+use muster_input::user_data::{self, UserData};
+use muster_model::MachineClaim;
 use serde_json::Value;
 use sha_crypt::{PasswordHasher as _, ShaCrypt};
 
-use crate::{Error, confirm, files};
+use crate::{Error, confirm, file_text, files};
 
 /// The types of single values that are not texts.
 const OTHER_THAN_TEXT: [&str; 3] = ["boolean", "integer", "number"];
@@ -40,6 +42,12 @@ impl Given {
     /// The value for the param of this name and schema.
     pub fn read(self, name: &str, schema: &Value) -> Result<Value, Error> {
         let is_list = takes(schema, "array");
+        if name == MachineClaim::USER_DATA
+            && (schema.is_null() || schema["type"] == "string")
+            && !self.ask
+        {
+            return self.user_data(schema);
+        }
         let text = match (self.value, self.file) {
             (Some(value), _) if value.ends_with(".pub") && !value.contains(' ') && is_list => {
                 return Err(Error::Usage(format!(
@@ -83,6 +91,28 @@ impl Given {
             };
         }
         typed(&text, schema)
+    }
+
+    /// User data is read and checked as that of an install. A site may use this name for something else.
+    fn user_data(self, schema: &Value) -> Result<Value, Error> {
+        let given = match &self.file {
+            Some(file) => file_text::user_data(file)?,
+            None => self.value.unwrap_or_default(),
+        };
+        if !given.trim().is_empty() && !UserData::is_recognised(&given) {
+            if schema.is_null() {
+                eprintln!(
+                    "muster: warning: no OS takes this as user data, so it is stored as a YAML value; the very first line of a cloud-config must be `#cloud-config`"
+                );
+            }
+            return typed(given.trim_end_matches(['\r', '\n']), schema);
+        }
+        let data = UserData::read(&given, user_data::SIZE_MAX)
+            .map_err(|error| Error::Usage(format!("user data: {error}")))?;
+        for warning in data.warnings {
+            eprintln!("muster: warning: user data: {warning}");
+        }
+        Ok(data.text.into())
     }
 }
 

@@ -2,13 +2,14 @@
 //! objects.
 
 use muster_model::ObjectKind;
+use muster_model::listing::shortened;
 use muster_types::apply::{AppliedObject, Became};
 
-use crate::output::{Printer, with_header};
+use crate::output::{Printer, grouped, with_header};
 use crate::requests::Sent;
 use crate::{Error, confirm};
 
-/// Objects for which changes by others are printed; the rest is only counted.
+/// How many remarks on changes by others are printed; the rest is only counted.
 const OTHERS_MAX: usize = 50;
 
 /// Prints the result for each object that was applied.
@@ -64,7 +65,7 @@ fn result(item: &AppliedObject) -> String {
 
 /// Says on standard error which fields others had changed, and which fields the file does not name.
 pub fn tell_of_others(items: &[AppliedObject]) {
-    let mut told = 0;
+    let mut remarks = Vec::new();
     for AppliedObject {
         kind,
         key,
@@ -73,30 +74,23 @@ pub fn tell_of_others(items: &[AppliedObject]) {
         ..
     } in items
     {
-        let object = format!("{kind} `{key}`");
-        if over.is_empty() && left.is_empty() {
-            continue;
-        }
-        told += 1;
-        if told > OTHERS_MAX {
-            continue;
-        }
+        let mut remark =
+            |text: String| remarks.push((key.clone(), format!("{kind} `{key}`: {text}")));
         if !over.is_empty() {
-            let over = over.join(", ");
-            eprintln!(
-                "muster: {object}: others had changed {over} since the last apply; it is now as the \
-                 file says"
-            );
+            remark(format!(
+                "others had changed {} since the last apply; it is now as the file says",
+                over.join(", ")
+            ));
         }
         if !left.is_empty() {
-            let left = left.join(", ");
-            eprintln!("muster: {object}: the file does not name {left}, which is left as it was");
+            remark(format!(
+                "the file does not name {}, which is left as it was",
+                left.join(", ")
+            ));
         }
     }
-    if told > OTHERS_MAX {
-        let more = told - OTHERS_MAX;
-        eprintln!(
-            "muster: {more} more objects have such fields: `over` and `left` in the output of -o json"
-        );
+    let more = " such remarks: `over` and `left` in the output of -o json";
+    for remark in shortened(grouped::sentences(remarks), OTHERS_MAX, more) {
+        eprintln!("muster: {remark}");
     }
 }

@@ -52,7 +52,8 @@ impl Export {
                     export.omissions.unread.push(kind.plural());
                 }
                 machines if kind == ObjectKind::Machine => {
-                    export.add(kind, without_bootenvs_of_jobs(context, machines?).await?);
+                    let machines = without_bootenvs_of_jobs(context, machines?).await?;
+                    export.add(kind, without_secret_user_data(context, machines).await?);
                     export.omissions.count_marks(&out_of_service(context).await);
                 }
                 objects => export.add(kind, objects?),
@@ -88,6 +89,30 @@ impl Export {
         }
         self.objects.extend(objects);
     }
+}
+
+/// The user data of an install is a secret without a declaration. A value in place of its placeholder would be stored unencrypted.
+async fn without_secret_user_data(
+    context: &Context,
+    mut machines: Vec<Value>,
+) -> Result<Vec<Value>, Error> {
+    const NAME: &str = muster_model::MachineClaim::USER_DATA;
+    let is_secret = |machine: &Value| machine["params"][NAME] == muster_model::HIDDEN;
+    if !machines.iter().any(is_secret) {
+        return Ok(machines);
+    }
+    let declaration =
+        crate::requests::if_allowed(super::stored::find(context, &["params", NAME]).await)?;
+    if declaration
+        .flatten()
+        .is_none_or(|declared| declared["secure"] != true)
+    {
+        let having = machines.iter_mut().filter(|machine| is_secret(machine));
+        for params in having.filter_map(|machine| machine["params"].as_object_mut()) {
+            params.remove(NAME);
+        }
+    }
+    Ok(machines)
 }
 
 /// The name and the text of a file.

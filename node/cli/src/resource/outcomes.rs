@@ -3,7 +3,8 @@
 use muster_types::bulk::{BulkItem, Outcome};
 
 use super::{Mode, diff, plan};
-use crate::requests::{Sent, tell, tell_of_trial};
+use crate::output::grouped;
+use crate::requests::{Sent, tell, tell_of_trial, warn};
 use crate::{Context, Error};
 
 /// What became of the objects.
@@ -31,12 +32,15 @@ impl Outcomes {
         }
     }
 
+    /// The keys of the objects that have this outcome.
+    pub fn keys_with(&self, outcome: &Outcome) -> Vec<String> {
+        let items = self.items.iter().filter(|item| item.outcome == *outcome);
+        items.map(|item| item.key.clone()).collect()
+    }
+
     /// Prints them. It is an error unless all objects are as they should be.
     pub fn report(self, context: &Context, mode: Mode) -> Result<(), Error> {
-        for item in &self.items {
-            tell_of_trial(&item.told);
-            tell(&item.told);
-        }
+        self.tell(context);
         if context.printer.for_programs() {
             context.printer.list(
                 self.items.iter().map(|item| item.json.clone()).collect(),
@@ -50,6 +54,25 @@ impl Outcomes {
         }
         mode.remind();
         self.verdict(mode)
+    }
+
+    /// On a terminal, a warning that many objects have is printed once.
+    fn tell(&self, context: &Context) {
+        let mut warnings = Vec::new();
+        for item in &self.items {
+            let mut told = item.told.clone();
+            if context.printer.is_brief() {
+                let of_trial = told
+                    .trial
+                    .iter_mut()
+                    .flat_map(|trial| std::mem::take(&mut trial.warnings));
+                let own = of_trial.chain(told.warnings.take().into_iter().flatten());
+                warnings.extend(own.map(|text| (item.key.clone(), text)));
+            }
+            tell_of_trial(&told);
+            tell(&told);
+        }
+        warn(&grouped::sentences(warnings));
     }
 
     fn word_for_done(&self, mode: Mode) -> &'static str {
@@ -86,16 +109,19 @@ impl Outcomes {
                 .reason
                 .as_ref()
                 .map(|reason| format!(": {}", context.hints.with_flags(reason)));
-            vec![
+            (
                 item.key.clone(),
                 word.to_owned() + &reason.unwrap_or_default(),
-            ]
+            )
         });
-        if self.items.len() == 1 && context.printer.is_brief() {
-            return context
-                .printer
-                .done(&rows.flatten().collect::<Vec<_>>().join(": "));
-        }
+        let rows = match context.printer.is_brief() {
+            true if self.items.len() == 1 => {
+                return context.printer.done(&grouped::lines(rows).concat());
+            }
+            true => grouped::rows(rows),
+            false => rows.collect(),
+        };
+        let rows = rows.into_iter().map(|(keys, result)| vec![keys, result]);
         context.printer.table(["KEY", "RESULT"], rows)
     }
 

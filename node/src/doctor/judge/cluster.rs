@@ -294,65 +294,37 @@ fn artifacts(cluster: &ClusterFacts) -> Vec<Finding> {
     listed.chain(counted).collect()
 }
 
+/// One finding for each cause, with its newest alert.
 fn alerts(cluster: &ClusterFacts) -> Vec<Finding> {
-    // A rack that does not boot must not push out what no other finding tells.
-    let mut alerts: Vec<&Alert> = cluster.alerts.iter().collect();
-    alerts.sort_by_key(|alert| alert.present.is_none());
-    // Of an alert that was raised again, one is enough.
-    let mut told = BTreeSet::new();
-    alerts.retain(|alert| told.insert((alert.kind.clone(), alert.about.clone())));
-    let listed = alerts.into_iter().take(MANY).map(|alert| {
-        let (meaning, next) = match alert.kind.as_str() {
-            "foreign_server" => (
-                "a client accepted the offer of a DHCP server that is not a node of this cluster",
-                "if that server should stay, set `mode: proxy` in the subnet, or add it to foreign_servers; otherwise find \
-                 it by its MAC on the switches and stop it",
-            ),
-            "address_in_use" => (
-                "a device uses an address that no node gave it; the address is quarantined",
-                "find the device, and give it a reservation or an address outside the pools",
-            ),
-            "address_declined" => (
-                "a DHCPv6 client has found its address in use; it gets no other one, because the address follows from its MAC",
-                "look for a second NIC with that MAC, or a host that was given the address by hand",
-            ),
-            "minority" => (
-                "the node had no quorum; until it had one again, it gave no new leases and wrote nothing",
-                "find out what was wrong with the network or the other nodes at that time",
-            ),
-            "install_failed" => (
-                "the machine boots from its own disk",
-                "see `muster machines timeline NAME`, then request the install again",
-            ),
-            "boot_stalled" => (
-                "the machine began to boot and has not been heard from since",
-                "see `muster machines timeline NAME` and the machine's console",
-            ),
-            "artifact_damaged" => (
-                "the node moved the file aside and fetched it again",
-                "check the disk of that node: a file does not change by itself",
-            ),
-            "wrong_host" => (
-                "the agent of a machine was started on another host, by a pasted command or a copied disk; it was refused",
-                "enroll that host under its own name; if it is the machine, run `muster machines enroll NAME` again",
-            ),
-            "node_copied" => (
-                "a copy of the node's data directory was started on a second host, as happens with a cloned VM; the \
-                 copy was refused",
-                "stop Muster on the host of the copy, and empty its data directory; it has the keys of the cluster",
-            ),
-            _ => ("a node raised this alert", "see `muster events list`"),
-        };
-        let told = format!("{} at {}: {}", alert.kind, alert.at, alert.about);
-        let (kind, key) = alert.object.clone().unzip();
-        let next = next.replace("NAME", key.as_deref().unwrap_or("NAME"));
-        let finding = Finding {
-            kind,
-            key,
-            cause: alert.present.clone(),
-            ..found(Severity::Warning, "alerts", told, meaning, next)
-        };
-        finding.past_if(alert.present.is_none())
-    });
-    listed.collect()
+    let mut causes: Vec<(&Alert, BTreeSet<&str>)> = Vec::new();
+    for alert in &cluster.alerts {
+        let is_same =
+            |first: &Alert| (&first.kind, &first.present) == (&alert.kind, &alert.present);
+        match causes.iter_mut().find(|(first, _)| is_same(first)) {
+            Some((_, subjects)) => subjects.extend([alert.about.as_str()]),
+            None => causes.push((alert, BTreeSet::from([alert.about.as_str()]))),
+        }
+    }
+    causes.sort_by_key(|(alert, _)| alert.present.is_none());
+    causes
+        .into_iter()
+        .filter_map(|(alert, subjects)| of_alert(alert, subjects.len() - 1))
+        .collect()
+}
+
+fn of_alert(alert: &Alert, others: usize) -> Option<Finding> {
+    let (meaning, next) = alert.advice?;
+    let mut told = format!("{} at {}: {}", alert.kind, alert.at, alert.about);
+    if others > 0 {
+        told += &format!(", and {others} more in `muster events list --kind alert`");
+    }
+    let (kind, key) = alert.object.clone().unzip();
+    let next = next.replace("NAME", key.as_deref().unwrap_or("NAME"));
+    let finding = Finding {
+        kind,
+        key,
+        cause: alert.present.clone(),
+        ..found(Severity::Warning, "alerts", told, meaning, next)
+    };
+    Some(finding.past_if(alert.present.is_none()))
 }

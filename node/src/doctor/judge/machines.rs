@@ -55,15 +55,6 @@ pub fn findings(facts: &Machines) -> Vec<Finding> {
         )
         .about("machine", names.first().map_or("", |it| it))
     });
-    let flashes = facts.flashes_in_doubt.iter().take(MANY).map(|name| {
-        warning(
-            "power",
-            format!("the firmware update of machine `{name}` was not seen to end"),
-            "it takes no power action and no install",
-            &format!("when its BMC shows no running update, run `muster machines power cancel {name} --flash-ended`"),
-        )
-        .about("machine", name.as_str())
-    });
     let without_medium = facts.without_medium.iter().take(MANY).map(|(kind, name)| {
         let finding = format!("{kind} `{name}` has discovery, but there is no discovery system");
         warning(
@@ -119,21 +110,52 @@ pub fn findings(facts: &Machines) -> Vec<Finding> {
         .into_iter()
         .chain(problems)
         .chain(sharing)
-        .chain(facts.consoles.iter().take(MANY).map(of_console))
-        .chain(flashes)
         .chain(without_medium)
         .chain(idle)
         .chain(full)
         .chain(of_held_unknown(&facts.held_unknown))
         .chain(jobs)
+        .chain(of_the_rest(
+            "jobs",
+            facts.paused_jobs.len(),
+            "jobs are paused",
+            "muster jobs list",
+        ))
         .chain(facts.without_agent.iter().map(of_missing_agent))
         .chain(budgets)
-        .chain(facts.failed_releases.iter().take(MANY).map(of_release))
         .chain(facts.set_aside.iter().take(MANY).map(of_set_aside))
+        .chain(of_the_rest(
+            "claims",
+            facts.set_aside.len(),
+            "machines are set aside",
+            "muster machines pools",
+        ))
         .chain(facts.expiring.iter().take(MANY).map(of_expiring))
+        .chain(of_the_rest(
+            "claims",
+            facts.expiring.len(),
+            "claims expire soon",
+            "muster machines claims",
+        ))
         .chain(facts.pending_after_restore.iter().map(of_pending))
         .chain(of_protection(facts.unprotected))
         .collect()
+}
+
+/// Counts what a rule has not listed of `all`.
+fn of_the_rest(check: &str, all: usize, what: &str, command: &str) -> Option<Finding> {
+    let finding = format!(
+        "{} more {what}",
+        all.checked_sub(MANY).filter(|more| *more > 0)?
+    );
+    let meaning = "the doctor lists only the first ones";
+    Some(found(
+        Severity::Warning,
+        check,
+        finding,
+        meaning,
+        format!("see `{command}`"),
+    ))
 }
 
 /// Only a note: any host can cause it, and many sites hold new machines on purpose.
@@ -165,17 +187,6 @@ fn of_missing_agent((arch, machines): (&Arch, &Vec<String>)) -> Finding {
         format!("if they should, run `{}`", agent::upload_command(*arch)),
     )
     .about("machine", first)
-}
-
-fn of_console((machine, why): &(String, String)) -> Finding {
-    found(
-        Severity::Warning,
-        "power",
-        format!("the serial console of `{machine}` cannot be opened: {why}"),
-        "its output is neither shown nor recorded",
-        "see docs/guides/bmc/serial-console.md",
-    )
-    .about("machine", machine)
 }
 
 /// All of them are listed, because each needs a decision.
@@ -243,13 +254,6 @@ fn of_set_aside((machine, pool): &(String, String)) -> Finding {
     let next = format!(
         "see `muster machines report {machine}`, fix the cause, then run `muster machines offer {machine} --pool {pool}`"
     );
-    found(Severity::Warning, "claims", finding, meaning, next).about("machine", machine)
-}
-
-fn of_release((machine, why): &(String, String)) -> Finding {
-    let finding = format!("the release of machine `{machine}` has failed: {why}");
-    let meaning = "nobody can claim it, and its disks may still have the data of its last holder";
-    let next = format!("fix the cause, then run `muster machines release {machine}`");
     found(Severity::Warning, "claims", finding, meaning, next).about("machine", machine)
 }
 

@@ -1,7 +1,8 @@
 //! What is wrong on one node.
 
-use super::super::facts::{Host, Node, Process, Unheard};
+use super::super::facts::{Host, Node, Port, Process, Unheard};
 use super::{Finding, Severity, dns, found, loaders};
+use crate::ports::DHCP;
 
 /// A certificate with fewer days left is a warning: nodes renew theirs when 132 days are left, so the
 /// renewal must have failed.
@@ -22,7 +23,8 @@ pub fn findings(node: &Node, needs_ipv4: bool) -> Vec<Finding> {
     findings.extend(disk(&node.host));
     findings.extend(data(&node.host));
     findings.extend(settings(&node.host));
-    findings.extend(ports(&node.host));
+    findings.extend(ports(node));
+    findings.extend(address(&node.host));
     findings.extend(loaders::findings(&node.host));
     findings.extend(files(&node.host));
     findings.extend(interfaces(node, needs_ipv4));
@@ -130,25 +132,59 @@ fn settings(host: &Host) -> Vec<Finding> {
     problems.chain(stopped).collect()
 }
 
-fn ports(host: &Host) -> Vec<Finding> {
-    let taken = host.ports.iter().filter(|port| !port.others.is_empty());
-    let taken = taken.map(|port| {
-        let who: Vec<String> = port.others.iter().map(named).collect();
-        found(
+fn address(host: &Host) -> Option<Finding> {
+    let address = host.lost_address?;
+    let finding = found(
+        Severity::Error,
+        "interfaces",
+        format!("the host no longer has the node's address {address}"),
+        "boot scripts and the other nodes still use this address, so machines may not boot",
+        "give the host this address again, or restart the node so that it moves to the new one; change --advertise if you set it",
+    );
+    Some(finding.because(format!("a node has lost its address {address}")))
+}
+
+fn ports(node: &Node) -> Vec<Finding> {
+    let taken = node
+        .host
+        .ports
+        .iter()
+        .filter(|port| !port.others.is_empty());
+    taken.filter_map(|port| taken_port(node, port)).collect()
+}
+
+fn taken_port(node: &Node, port: &Port) -> Option<Finding> {
+    let who: Vec<String> = port.others.iter().map(named).collect();
+    let (protocol, who) = (port.protocol.to_uppercase(), who.join(", "));
+    let taken = format!(
+        "{protocol} port {} ({}) is taken by {who}",
+        port.port, port.service
+    );
+    let is_shareable = port.service == DHCP && port.port == dhcproto::v4::SERVER_PORT;
+    let (severity, meaning, next) = match node.links.contested.as_deref().filter(|_| is_shareable) {
+        None if is_shareable && !node.host.running => (
+            Severity::Warning,
+            "the node can work beside that process only in proxy mode, or on other interfaces"
+                .to_owned(),
+            "start the node, and run `muster doctor` again",
+        ),
+        None => (
             Severity::Error,
-            "ports",
-            format!(
-                "{} port {} ({}) is taken by {}",
-                port.protocol.to_uppercase(),
-                port.port,
-                port.service,
-                who.join(", ")
-            ),
-            "requests to this port reach that process instead of the node, or both of them",
+            "requests to this port reach that process instead of the node, or both of them"
+                .to_owned(),
             "stop that process and keep it from starting again, or give the node another port",
-        )
-    });
-    taken.collect()
+        ),
+        Some([]) => return None,
+        Some(interfaces) => (
+            Severity::Error,
+            format!(
+                "both that process and the node hand out addresses on {}",
+                interfaces.join(", ")
+            ),
+            "set `mode: proxy` in the subnet and remove its `pools`, or stop that process and keep it from starting again",
+        ),
+    };
+    Some(found(severity, "ports", taken, &meaning, next))
 }
 
 fn named(process: &Process) -> String {

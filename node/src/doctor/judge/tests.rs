@@ -227,6 +227,7 @@ fn each_fact_leads_to_its_finding() {
                     at: "now".to_owned(),
                     kind: "minority".to_owned(),
                     about: "{}".to_owned(),
+                    advice: Some(("it had no quorum", "look")),
                     ..Alert::default()
                 }];
             },
@@ -273,7 +274,26 @@ fn each_fact_leads_to_its_finding() {
             &[(Error, "process", Some("a"), "no node answers")],
         ),
         (
-            |_, node| node.host.ports = vec![taken(Some("dnsmasq"))],
+            |_, node| {
+                node.host.ports = vec![taken(Some("dnsmasq"))];
+                node.links.contested = Some(Vec::new());
+            },
+            &[],
+        ),
+        (
+            |_, node| node.host.lost_address = Some([10, 0, 0, 1].into()),
+            &[(
+                Error,
+                "interfaces",
+                Some("a"),
+                "no longer has the node's address 10.0.0.1",
+            )],
+        ),
+        (
+            |_, node| {
+                node.host.ports = vec![taken(Some("dnsmasq"))];
+                node.links.contested = Some(vec!["virbr0".to_owned()]);
+            },
             &[(
                 Error,
                 "ports",
@@ -541,10 +561,14 @@ fn machines_that_need_a_broken_bootenv_have_it_as_their_cause() {
 
 #[test]
 fn alerts_that_are_past_do_not_hide_one_that_is_not() {
-    let mut alerts = vec![Alert::default(); 40];
+    let past = Alert {
+        advice: Some(("it has happened", "look")),
+        ..Alert::default()
+    };
+    let mut alerts = vec![past.clone(); 40];
     alerts.push(Alert {
         present: Some("a copy of node `a` was started".to_owned()),
-        ..Alert::default()
+        ..past
     });
     let mut site = site();
     site.cluster.as_mut().unwrap().alerts = alerts;

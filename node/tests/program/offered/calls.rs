@@ -262,6 +262,12 @@ fn conversation(calls: &str) -> Vec<(&str, Value)> {
     told
 }
 
+/// The calls whose released answers were wrong.
+const CORRECTED: [&str; 1] = [
+    // It drained a node for a version that cannot open the data of the cluster.
+    "muster cluster upgrade next --to 0.1.0",
+];
+
 fn answers_of(version: &str, calls_of: &str) -> PathBuf {
     kept(calls_of, &format!("answers-of-{version}.jsonl"))
 }
@@ -313,7 +319,7 @@ fn everything_that_a_release_answered_is_answered() {
                 "the calls of {calls_of} changed; record {version} again"
             );
             for ((call, before), (_, now)) in recorded.iter().zip(&answers) {
-                let lacking = lacks(before, now);
+                let lacking = lacks(before, now).filter(|_| !CORRECTED.contains(&call.as_str()));
                 gone.extend(lacking.map(|what| format!("{version}: {call}\n    {what}")));
             }
         }

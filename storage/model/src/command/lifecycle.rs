@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::Command;
-use crate::{DeletedMachine, Revision, SetName};
+use crate::{Attempt, DeletedMachine, Revision, SetName};
 
 /// A write about the lifecycle of one machine. Twice is the same as once.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -45,6 +45,15 @@ pub enum LifecycleCommand {
     },
     /// Encrypts the secrets of a deleted machine with a newer key. Nothing changes if they are gone.
     ResealSecrets(Box<DeletedMachine>),
+    /// Stores the public SSH host keys of the OS that an install has written. Since schema 9.
+    ReportHostKeys {
+        /// The machine.
+        machine: Uuid,
+        /// The attempt whose token the report had.
+        attempt: Attempt,
+        /// Each as its type and its data.
+        keys: Vec<String>,
+    },
 }
 
 impl From<LifecycleCommand> for Command {

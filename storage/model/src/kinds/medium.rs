@@ -93,6 +93,23 @@ impl BootFiles {
 }
 
 impl Medium {
+    /// The fact that says what people call its OS, such as `Debian 12`.
+    pub const TITLE: &str = "title";
+
+    /// What people call its OS: its title, or else a name that somebody has chosen for it.
+    pub fn title(&self) -> Option<&str> {
+        let default_name = self
+            .system
+            .as_ref()
+            .map(|system| Self::default_name(system, self.arch));
+        let own_name = Some(&self.name).filter(|name| default_name.as_ref() != Some(name));
+        let title = self
+            .facts
+            .get(Self::TITLE)
+            .filter(|title| !title.is_empty());
+        title.or(own_name).map(String::as_str)
+    }
+
     /// The name of the medium that machines get for a system, unless a param names another one.
     pub fn default_name(system: &str, arch: Arch) -> String {
         match arch {

@@ -7,7 +7,7 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
-use crate::{Disk, Hardware, Lifecycle, Timestamp};
+use crate::{Disk, Hardware, Lifecycle, Medium, Timestamp};
 
 /// The most entries of a machine: twice the disks of an inventory.
 const ENTRIES_MAX: usize = 256;
@@ -23,6 +23,9 @@ pub struct DiskState {
     pub contents: DiskContents,
     /// The bootenv whose installer has written it.
     pub bootenv: Option<String>,
+    /// The medium from which its OS was installed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub medium: Option<Box<InstalledMedium>>,
     /// Since when.
     pub since: Option<Timestamp>,
     /// While it is partly written: the OS that it had. An installer or an erase may stop before it writes anything.
@@ -43,6 +46,46 @@ pub struct DiskState {
     /// Whether it is a SAN or USB disk. Such a disk may be missing from one inventory, and be back in the next.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_external: bool,
+}
+
+/// A medium as it was when an OS was installed from it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct InstalledMedium {
+    /// Its name.
+    pub name: String,
+    /// Its version.
+    pub version: Option<String>,
+    /// What people call the OS, if the name of the bootenv does not say it.
+    pub title: Option<String>,
+}
+
+impl InstalledMedium {
+    /// The most characters of a version or a title. Each machine has a copy of them.
+    const TEXT_MAX: usize = 100;
+
+    /// A medium as it is now.
+    pub fn of(medium: &Medium) -> Self {
+        let cut = |text: &str| text.chars().take(Self::TEXT_MAX).collect();
+        Self {
+            name: medium.name.clone(),
+            version: medium.version.as_deref().map(cut),
+            title: medium.title().map(cut),
+        }
+    }
+
+    /// The OS with its medium and version, for a message.
+    pub fn describe(&self) -> String {
+        let version = self
+            .version
+            .as_ref()
+            .map(|version| format!(", version {version}"));
+        let (name, version) = (&self.name, version.unwrap_or_default());
+        format!(
+            "{} (medium `{name}`{version})",
+            self.title.as_ref().unwrap_or(name)
+        )
+    }
 }
 
 /// What a disk has.
@@ -98,6 +141,15 @@ impl DiskState {
         self.bootenv
             .as_deref()
             .filter(|_| self.contents == DiskContents::Os)
+    }
+
+    /// What people call its OS, if it has one.
+    pub fn os_title(&self) -> Option<&str> {
+        let title = self
+            .medium
+            .as_ref()
+            .and_then(|medium| medium.title.as_deref());
+        self.os().map(|bootenv| title.unwrap_or(bootenv))
     }
 
     /// Its OS, or the one that it had before an install or an erase that has not succeeded.

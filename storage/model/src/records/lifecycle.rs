@@ -21,6 +21,9 @@ pub struct Lifecycle {
     /// Whether its last installer was booted from virtual media.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_installed_by_virtual_media: bool,
+    /// The public SSH host keys that its OS has reported, each as its type and its data.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub host_keys: Vec<String>,
     /// Set while it is in maintenance.
     pub maintenance: Option<ServiceNote>,
     /// Set if it is retired.

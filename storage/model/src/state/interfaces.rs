@@ -233,6 +233,23 @@ impl State {
         })
     }
 
+    /// The MACs by which the param `network` of a machine matches NICs that were removed from the site.
+    pub fn removed_nics_in_network(&self, machine: &Machine) -> Vec<Mac> {
+        let network = self.network_of(machine).into_iter();
+        let interfaces = network.flat_map(|(_, network)| network.interfaces.values());
+        let is_removed = |mac: &Mac| {
+            !machine.macs.contains(mac)
+                && self.is_former_mac(*mac)
+                && self
+                    .discovered_nics(machine)
+                    .all(|(_, found)| found != *mac)
+        };
+        interfaces
+            .filter_map(|interface| interface.matched_mac)
+            .filter(is_removed)
+            .collect()
+    }
+
     /// The names of the interfaces that the param `network` of a machine matches by this MAC, or gives it to.
     pub fn interfaces_with_mac<'a>(&'a self, machine: &Machine, mac: Mac) -> Vec<&'a str> {
         let network = self.network_of(machine).into_iter();

@@ -4,6 +4,7 @@
 mod deleted;
 mod disks;
 mod earlier_schemas;
+mod host_keys;
 mod status;
 mod table;
 
@@ -77,6 +78,11 @@ impl State {
                 self.purge_secrets(context, *machine, *revision)
             }
             LifecycleCommand::ResealSecrets(deleted) => self.reseal_deleted(deleted)?,
+            LifecycleCommand::ReportHostKeys {
+                machine,
+                attempt,
+                keys,
+            } => self.store_host_keys(*machine, *attempt, keys)?,
         }
         Ok(Effect::Done)
     }

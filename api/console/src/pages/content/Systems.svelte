@@ -93,7 +93,7 @@
         {:else}
           <p class="muted">
             There are no install media yet. They are the files that an OS boots: an ISO, or what <code
-              >muster media add image</code
+              >muster media add image --root</code
             > fetches.
           </p>
         {/if}

@@ -122,7 +122,7 @@
         {:else if !session.may('read', 'bootenvs')}
           <Lacking verb="read" kind="bootenvs" />
         {:else}
-          <Empty text="The site has no OS to install yet." command="muster media add image"
+          <Empty text="The site has no OS to install yet." command="muster media add image --root"
             ><a class="button primary" href={to(['content'])}>Add an OS</a></Empty
           >
         {/if}

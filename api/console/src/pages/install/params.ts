@@ -39,7 +39,11 @@ function choiceOf(disk: Disk, all: Disk[]): DiskChoice {
     disk[field] && all.every((other) => other === disk || other[field] !== disk[field]);
   const field = (['serial', 'wwn'] as const).find(isUnique);
   const identity = field ? `${field} ${disk[field]}` : 'by its name, which can change at each boot';
-  const notes = [disk.blank ? 'blank' : 'may have data', disk.removable && 'removable', disk.remote && 'SAN'];
+  const notes = [
+    disk.blank ? 'no data when discovered' : 'may have data',
+    disk.removable && 'removable',
+    disk.remote && 'SAN',
+  ];
   return {
     label: `${disk.name}: ${joined([diskSize(disk.size_mb), disk.model, identity, ...notes])}`,
     value: field ? { [field]: disk[field] } : { path: `/dev/${disk.name}` },

@@ -7,10 +7,10 @@
   import Table from '../../parts/Table.svelte';
   import { query } from '../../site/query.svelte';
   import { capital } from '../../site/words';
-  import { searchInventory } from './inventory';
+  import { readInventory } from './inventory';
 
   const { name, on, onboot }: { name: string; on: () => string[]; onboot?: (bootenv: string) => void } = $props();
-  const found = query(() => name && (() => searchInventory(name)), { on: () => on() });
+  const found = query(() => name && (() => readInventory(name)), { on: () => on() });
 </script>
 
 <Loaded answer={found}>

@@ -9,11 +9,18 @@
   import { query } from '../../site/query.svelte';
   import { size } from '../../site/words';
 
-  type SingleDisk = { serial: string; contents: string; bootenv: string | null; since: string | null; kept: boolean };
+  type SingleDisk = {
+    serial: string;
+    contents: string;
+    bootenv: string | null;
+    title?: string;
+    since: string | null;
+    kept: boolean;
+  };
 
   const ACTIONS: Record<string, string> = {
     erase: 'Erased',
-    keep: 'Kept; formatted only if blank',
+    keep: 'Kept, or formatted if it has no data',
     ignore: 'Untouched',
     unknown: 'Not known',
   };
@@ -38,12 +45,12 @@
 {#if disks?.length}
   <section class="stack">
     <h2>What is on the disks</h2>
-    <Table label="Contents of the disks" columns={['Serial', 'Contents', 'Bootenv', 'Since']}>
+    <Table label="Contents of the disks" columns={['Serial', 'Contents', 'Written by', 'Since']}>
       {#each disks as disk (disk.serial)}
         <tr>
           <td class="mono">{disk.serial}</td>
           <td>{CONTENTS[disk.contents] ?? disk.contents}{disk.kept ? ', kept' : ''}</td>
-          <td>{disk.bootenv ?? ''}</td>
+          <td>{disk.title ?? disk.bootenv ?? ''}</td>
           <td
             >{#if disk.since}<Ago time={disk.since} />{/if}</td
           >
@@ -70,7 +77,7 @@
               <td>{device.file_system ?? ''}</td>
               <td class="mono">{device.mount ?? ''}</td>
               <td class:erased={device.action === 'erase'}>{ACTIONS[device.action ?? ''] ?? device.action ?? ''}</td>
-              <td class="long">{device.about ?? ''}</td>
+              <td class="long">{device.description ?? device.about ?? ''}</td>
             </tr>
           {/each}
         </Table>

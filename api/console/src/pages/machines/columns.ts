@@ -26,7 +26,10 @@ export function listedDetail(machine: Detailed): string {
   const { text } = detailOf(machine);
   if (stateOf(machine) === 'installing') return machine.status_reason ?? text;
   if (!['installed', 'erased', 'unknown', 'netboot'].includes(stateOf(machine))) return text;
-  return usesOf(machine).join(', ').replaceAll('`', '') || (text === installedOs(machine) ? '' : text);
+  return (
+    usesOf(machine).join(', ').replaceAll('`', '') ||
+    ([installedOs(machine), machine.disk?.bootenv].includes(text) ? '' : text)
+  );
 }
 
 const EXTRAS: Column<Detailed>[] = [

@@ -28,7 +28,7 @@
       text: 'Download its installer with a command, or upload its ISO.',
       button: 'Add an OS',
       link: to(['content']),
-      commandLine: 'muster media add image',
+      commandLine: 'muster media add image --root',
       isDone: os,
     },
     {

@@ -80,7 +80,8 @@ const causeOf = (it: Finding) =>
 const withoutFigures = (text: string) => text.replace(/(?<![\w.])\d+(?![\w.])/g, '');
 
 function ofDoctor(all: Finding[]): Need[] {
-  const present = all.filter((it) => !it.past);
+  // The lines about machines come from their live states, and lead to a search.
+  const present = all.filter((it) => !it.past && it.check !== 'machines');
   return groupBy(present, causeOf).flatMap(([cause, [first, ...others]]): Need[] => {
     if (!first) return [];
     const nodes = [...new Set([first, ...others].flatMap((it) => it.node ?? []))];

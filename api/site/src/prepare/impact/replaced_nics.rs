@@ -1,4 +1,4 @@
-//! Says why a machine that loses a MAC will not get its reserved address on the new NIC.
+//! Says what a machine loses with one of its MACs, and what to correct for its new NIC.
 
 use std::net::Ipv4Addr;
 
@@ -7,7 +7,10 @@ use muster_storage::access::{Target, Verb};
 use muster_storage::model::{Mac, Machine, Reservation};
 
 use super::Site;
+use crate::machine_references::{self, MachineReference};
 use crate::visible;
+
+const NETWORK: &str = "network";
 
 /// What still refers to the MACs that a change takes from a machine.
 pub(super) fn of_machine(site: &Site<'_>, key: &str) -> Vec<String> {
@@ -15,48 +18,56 @@ pub(super) fn of_machine(site: &Site<'_>, key: &str) -> Vec<String> {
     let Some((old, new)) = before.zip(site.after::<Machine>(key)) else {
         return Vec::new();
     };
-    let added = new.macs.iter().find(|mac| !old.macs.contains(mac));
-    let is_readable = site.rights.may(Verb::Read, &Target::machine(old));
-    let Some(&added) = added.filter(|_| is_readable) else {
+    if !site.rights.may(Verb::Read, &Target::machine(old)) {
         return Vec::new();
-    };
-    let mut texts = Vec::new();
-    for &removed in old.macs.iter().filter(|mac| !new.macs.contains(mac)) {
-        texts.extend(stale_network(site, (old, new), removed));
-        if visible::site(site.rights) {
-            for address in site.state.kept_for(old) {
-                texts.extend(stale_reservation(site, address, removed, added));
-                texts.extend(stale_lease(site, old, address, removed));
-            }
-        }
     }
-    texts.dedup();
-    texts
-}
-
-fn stale_network(
-    site: &Site<'_>,
-    (old, new): (&Machine, &Machine),
-    removed: Mac,
-) -> Option<String> {
-    let is_unchanged = old.params == new.params && old.profiles == new.profiles;
-    let interfaces = site.state.interfaces_with_mac(old, removed);
-    (is_unchanged && !interfaces.is_empty()).then(|| {
-        format!("its param `network` still has the MAC {removed}, so the new NIC gets none of these settings; correct the param")
-    })
+    let only_in = |one: &Machine, other: &Machine| {
+        Vec::from_iter(
+            one.macs
+                .iter()
+                .copied()
+                .filter(|mac| !other.macs.contains(mac)),
+        )
+    };
+    let (removed, added) = (only_in(old, new), only_in(new, old));
+    // Of several new MACs, nothing tells which one takes the place of which.
+    let successor = added
+        .first()
+        .copied()
+        .filter(|_| added.len() == 1 && removed.len() == 1);
+    let is_same_network =
+        old.params.get(NETWORK) == new.params.get(NETWORK) && old.profiles == new.profiles;
+    let warning = |reference| match reference {
+        MachineReference::Network(mac) => {
+            is_same_network.then(|| machine_references::network_warning(mac))
+        }
+        _ if !visible::site(site.rights) => None,
+        MachineReference::ReservedFor(address, mac) => {
+            stale_reservation(site, new, (address, mac), successor)
+        }
+        MachineReference::LeasedTo(address, mac) => stale_lease(site, old, address, mac),
+        MachineReference::SiteFile(..) | MachineReference::NamedBy(..) => None,
+    };
+    let broken = machine_references::broken_by(site.state, old, new);
+    broken.into_iter().filter_map(warning).collect()
 }
 
 fn stale_reservation(
     site: &Site<'_>,
-    address: Ipv4Addr,
-    removed: Mac,
-    added: Mac,
+    machine: &Machine,
+    (address, removed): (Ipv4Addr, Mac),
+    successor: Option<Mac>,
 ) -> Option<String> {
     let reservation = site.after::<Reservation>(&address.to_string())?;
-    (reservation.mac == Some(removed) && !reservation.other_macs.contains(&added)).then(|| {
+    let still_gets_it = reservation
+        .other_macs
+        .iter()
+        .any(|mac| machine.macs.contains(mac));
+    let successor = successor.map_or_else(|| "NEW_MAC".to_owned(), |mac| mac.to_string());
+    (reservation.mac == Some(removed) && !still_gets_it).then(|| {
         format!(
             "{address} is reserved for the MAC {removed}, so the new NIC does not get it; run \
-             `muster reservations patch {address} -p 'mac: \"{added}\"'`"
+             `muster reservations patch {address} -p 'mac: \"{successor}\"'`"
         )
     })
 }
@@ -68,7 +79,7 @@ fn stale_lease(site: &Site<'_>, old: &Machine, address: Ipv4Addr, removed: Mac) 
     let is_taken_over = site.state.supports(Feature::MachineInterfaces)
         && lease.machine == Some(old.uuid)
         && !written.any(|other| other.macs.contains(&removed));
-    (lease.mac == Some(removed) && !lease.free && !is_taken_over).then(|| {
+    (!is_taken_over).then(|| {
         format!(
             "{address} is still leased to {removed}, so the new NIC does not get it before that lease ends; once the \
              old NIC is off, run `muster leases delete {address}`"

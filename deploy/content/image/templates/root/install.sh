@@ -12,6 +12,7 @@
 {% include "common/storage-mount-kept.sh" %}
 {% include "common/boot-entries.sh" %}
 {% include "common/boot-order.sh" %}
+{% include "common/host-keys.sh" %}
 {% include "image/root/archive.sh" %}
 {% include "image/root/system.sh" %}
 {% if medium.facts.family == "debian" %}{% include "image/root/debian.sh" %}{% else %}{% include "image/root/el.sh" %}{% endif %}
@@ -93,6 +94,7 @@ run_steps() {
     enter_target
     configure_storage
     configure_cloud_init
+    muster_host_keys /target
     tell "writing the initramfs and the boot loader"
     write_initramfs
     write_boot_loader

@@ -1,92 +1,144 @@
-//! `muster machines install --wait`: prints each step of installs, until all have ended.
+//! `muster machines install --wait`: follows installs until all have ended. It prints each step, but for several machines on
+//! a terminal only their failures and a live line of counts.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
 use std::time::Duration;
 
 use jiff::Timestamp;
-use muster_client::Call;
-use muster_types::machines::{BootStep, Fact, GET_MACHINE_PARAMS, Install, Phase};
+use muster_types::machines::{BootStep, Fact, Install, Phase};
 use muster_types::power::{Action, Progress};
 use muster_types::values::Time;
 
 use crate::machines::timeline;
 use crate::overview::{self, Overview};
 use crate::requests::{if_allowed, read};
-use crate::resource::{search, stored, until};
+use crate::resource::{search, until};
 use crate::{Context, Error, progress, terminal};
 
 pub const GOES_ON: &str = "the cluster goes on with the installs; see `muster machines list`";
-
-/// The OSes whose keys do not go to root if the param `admin-user` is not set. Talos has no SSH server.
-const OTHER_LOGINS: [(&str, Option<&str>); 3] = [
-    ("flatcar", Some("core")),
-    ("fedora-coreos", Some("core")),
-    ("talos", None),
-];
-
-/// With more machines than this, no `ssh` commands are printed.
-const LOGINS_MAX: usize = 200;
 
 /// An install that is followed.
 pub struct FollowedInstall {
     pub install: Install,
     /// The machine at the last look.
-    machine: Overview,
+    pub machine: Overview,
     /// The times and the texts of the steps that were printed.
     printed: BTreeSet<(String, String)>,
     /// Once it has ended: whether it has succeeded, or why not.
-    pub result: Option<Result<(), String>>,
+    pub result: Option<Result<(), InstallFailure>>,
 }
 
-/// Returns the installs when all have ended. The wait goes on while nodes fail.
-pub async fn until_ended(
-    context: &Context,
-    installs: Vec<Install>,
-) -> Result<Vec<FollowedInstall>, Error> {
-    let name_width = installs
+/// Why a machine will not be installed.
+#[derive(PartialEq)]
+pub struct InstallFailure {
+    /// The phase in which its install has ended. None if that has not ended.
+    pub phase: Option<Phase>,
+    pub why: String,
+}
+
+impl InstallFailure {
+    fn while_open(why: impl Into<String>) -> Self {
+        Self {
+            phase: None,
+            why: why.into(),
+        }
+    }
+}
+
+impl fmt::Display for InstallFailure {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if let Some(phase) = &self.phase {
+            write!(f, "{phase}: ")?;
+        }
+        f.write_str(&terminal::one_line(&self.why))
+    }
+}
+
+impl FollowedInstall {
+    pub fn new(install: Install) -> Self {
+        Self {
+            install,
+            machine: Overview::default(),
+            printed: BTreeSet::new(),
+            result: None,
+        }
+    }
+
+    pub fn failure(&self) -> Option<&InstallFailure> {
+        self.result.as_ref()?.as_ref().err()
+    }
+
+    /// How far an unfinished install has come.
+    pub fn stage(&self) -> &'static str {
+        match self.install.phase {
+            _ if self.machine.is_late() => "its boot has stalled",
+            Phase::Open => "its installer is running",
+            _ if has_booted(&self.machine, &self.install) => {
+                "it has booted, but not into its installer"
+            }
+            _ => "it has not booted yet",
+        }
+    }
+}
+
+/// As in `38 installed, 1 failed, 1 unfinished`.
+pub fn counts(all: &[FollowedInstall]) -> String {
+    let failed = all
         .iter()
-        .map(|install| install.machine.len())
-        .max()
-        .filter(|_| installs.len() > 1);
+        .filter(|followed| followed.failure().is_some())
+        .count();
+    let unfinished = all
+        .iter()
+        .filter(|followed| followed.result.is_none())
+        .count();
+    format!(
+        "{} installed, {failed} failed, {unfinished} unfinished",
+        all.len() - failed - unfinished
+    )
+}
+
+/// Prints a text for people. Beside the output for a program it goes to standard error.
+pub fn say(context: &Context, text: &str) -> Result<(), Error> {
+    if context.printer.for_programs() {
+        eprintln!("{text}");
+    }
+    context.printer.done(text)
+}
+
+/// Returns when all installs have ended. The wait goes on while nodes fail. If it is given up, `all` has what is known.
+pub async fn until_ended(context: &Context, all: &mut [FollowedInstall]) -> Result<(), Error> {
+    let widest = all
+        .iter()
+        .map(|followed| followed.install.machine.len())
+        .max();
     let follower = Follower {
         context,
-        name_width,
+        name_width: widest.filter(|_| all.len() > 1),
+        shows_steps: all.len() == 1 || !context.printer.is_brief(),
     };
-    let followed = installs.into_iter().map(|install| {
-        (
-            install.uuid.clone(),
-            FollowedInstall {
-                install,
-                machine: Overview::default(),
-                printed: BTreeSet::new(),
-                result: None,
-            },
-        )
-    });
-    let mut followed: BTreeMap<String, FollowedInstall> = followed.collect();
     until(GOES_ON, async || {
-        follower.look(&mut followed).await?;
-        Ok(followed
-            .values()
-            .all(|install| install.result.is_some())
+        follower.look(all).await?;
+        progress::set_counts((!follower.shows_steps).then(|| counts(all)));
+        Ok(all
+            .iter()
+            .all(|followed| followed.result.is_some())
             .then_some(()))
     })
-    .await?;
-    let mut ended: Vec<FollowedInstall> = followed.into_values().collect();
-    ended.sort_by(|left, right| left.install.machine.cmp(&right.install.machine));
-    Ok(ended)
+    .await
 }
 
 struct Follower<'a> {
     context: &'a Context,
     /// With several machines, each line has a name of this width.
     name_width: Option<usize>,
+    shows_steps: bool,
 }
 
 impl Follower<'_> {
-    async fn look(&self, followed: &mut BTreeMap<String, FollowedInstall>) -> Result<(), Error> {
+    async fn look(&self, followed: &mut [FollowedInstall]) -> Result<(), Error> {
         let open: Vec<&mut FollowedInstall> = followed
-            .values_mut()
+            .iter_mut()
             .filter(|install| install.result.is_none())
             .collect();
         let mut machines = self.machines(&open).await?;
@@ -100,9 +152,9 @@ impl Follower<'_> {
                 Some(machine) if machine == followed.machine && !is_alone => {}
                 Some(machine) => self.advance(followed, machine).await?,
                 None => {
-                    followed.result = Some(Err(
-                        "the machine was deleted, or you may no longer read it".to_owned(),
-                    ))
+                    followed.result = Some(Err(InstallFailure::while_open(
+                        "the machine was deleted, or you may no longer read it",
+                    )))
                 }
             }
         }
@@ -150,22 +202,23 @@ impl Follower<'_> {
             return Ok(());
         };
         if install.order > followed.install.order {
-            followed.result = Some(Err(format!(
+            followed.result = Some(Err(InstallFailure::while_open(format!(
                 "{} has requested another install",
                 install.ordered_by
-            )));
+            ))));
             return Ok(());
         }
-        let has_booted = machine
-            .last_seen
-            .as_ref()
-            .is_some_and(|seen| since_request(&install, seen).is_some());
         let mut steps = Vec::new();
-        if has_booted || install.phase != Phase::Armed {
+        let has_steps = has_booted(&machine, &install) || install.phase != Phase::Armed;
+        // The last step has the installer's own reason for a failure.
+        if has_steps && (self.shows_steps || install.phase == Phase::Failed) {
             steps =
                 if_allowed(timeline::steps(self.context, &machine.uuid).await)?.unwrap_or_default();
         }
-        for step in steps.iter().filter(|step| step.fact != Fact::Install) {
+        for step in steps
+            .iter()
+            .filter(|step| self.shows_steps && step.fact != Fact::Install)
+        {
             let text = step_text(step);
             let elapsed = since_request(&install, &step.at)
                 .or_else(|| since_request(&install, step.until.as_ref()?));
@@ -176,22 +229,26 @@ impl Follower<'_> {
             }
         }
         followed.result = result(&machine, &install, &steps);
-        if let Some(result) = &followed.result {
+        if let Some(result) = followed
+            .result
+            .as_ref()
+            .filter(|result| self.shows_steps || result.is_err())
+        {
             let end = install
                 .ended_at
                 .clone()
                 .unwrap_or_else(|| Time(Timestamp::now().to_string()));
             let text = match result {
                 Ok(()) if install.phase == Phase::Unconfirmed => {
-                    "started; this installer cannot report its result"
+                    "started; this installer cannot report its result".to_owned()
                 }
-                Ok(()) => "installed",
-                Err(why) => why,
+                Ok(()) => "installed".to_owned(),
+                Err(failure) => failure.to_string(),
             };
             self.print(
                 &machine,
                 since_request(&install, &end).unwrap_or_default(),
-                text,
+                &text,
             )?;
         }
         (followed.install, followed.machine) = (install, machine);
@@ -208,10 +265,7 @@ impl Follower<'_> {
             progress::clock(elapsed),
             terminal::one_line(text)
         );
-        if self.context.printer.for_programs() {
-            eprintln!("{line}");
-        }
-        self.context.printer.done(&line)
+        say(self.context, &line)
     }
 }
 
@@ -220,6 +274,13 @@ fn step_text(step: &BootStep) -> String {
         detail if detail.is_empty() => timeline::title(step),
         detail => format!("{}: {detail}", timeline::title(step)),
     }
+}
+
+fn has_booted(machine: &Overview, install: &Install) -> bool {
+    machine
+        .last_seen
+        .as_ref()
+        .is_some_and(|seen| since_request(install, seen).is_some())
 }
 
 /// None for a time before the request.
@@ -231,7 +292,11 @@ fn since_request(install: &Install, time: &Time) -> Option<Duration> {
 }
 
 /// None while the install can still succeed by itself.
-fn result(machine: &Overview, install: &Install, steps: &[BootStep]) -> Option<Result<(), String>> {
+fn result(
+    machine: &Overview,
+    install: &Install,
+    steps: &[BootStep],
+) -> Option<Result<(), InstallFailure>> {
     let ending = steps
         .iter()
         .rfind(|step| step.phase.as_ref() == Some(&install.phase));
@@ -241,14 +306,17 @@ fn result(machine: &Overview, install: &Install, steps: &[BootStep]) -> Option<R
         .unwrap_or_default();
     Some(match &install.phase {
         Phase::Installed | Phase::Unconfirmed => Ok(()),
-        phase if install.ended_at.is_some() => Err(format!("{phase}: {why}")),
-        _ if install.suspended == Some(true) => {
-            Err("suspended by a restore; request the install again".to_owned())
-        }
-        Phase::Armed => Err(format!(
+        phase if install.ended_at.is_some() => Err(InstallFailure {
+            phase: Some(phase.clone()),
+            why: why.to_owned(),
+        }),
+        _ if install.suspended == Some(true) => Err(InstallFailure::while_open(
+            "suspended by a restore; request the install again",
+        )),
+        Phase::Armed => Err(InstallFailure::while_open(format!(
             "not powered on: {}; the install stays pending",
             failed_netboot(machine, install)?
-        )),
+        ))),
         _ => return None,
     })
 }
@@ -259,82 +327,4 @@ fn failed_netboot<'a>(machine: &'a Overview, install: &Install) -> Option<&'a st
         && action.action == Action::Netboot
         && action.phase == Progress::Failed;
     action.why.as_deref().filter(|_| has_failed)
-}
-
-/// Prints how to log in to the installed machines. It is an error if there are others.
-pub async fn conclude(context: &Context, ended: &[FollowedInstall]) -> Result<(), Error> {
-    let (mut logins, mut failures) = (Vec::new(), Vec::new());
-    for FollowedInstall {
-        install,
-        machine,
-        result,
-        ..
-    } in ended
-    {
-        match result {
-            Some(Err(why)) => {
-                failures.push(format!("{}: {}", install.machine, terminal::one_line(why)))
-            }
-            _ if context.printer.for_programs() || ended.len() > LOGINS_MAX => {}
-            _ if ended.len() == 1 => logins.extend(ssh_command(context, machine, install).await),
-            _ => logins.extend(
-                ssh_command(context, machine, install)
-                    .await
-                    .map(|command| format!("{command}  # {}", machine.name)),
-            ),
-        }
-    }
-    if !logins.is_empty() {
-        context.printer.done(&format!(
-            "The first boot can take a few minutes. Then log in with:\n  {}",
-            logins.join("\n  ")
-        ))?;
-    }
-    let failed = failures.len();
-    if let Some(first) = ended
-        .iter()
-        .find(|followed| followed.install.phase == Phase::Failed)
-    {
-        failures.push(format!(
-            "for more, run `muster machines report {}`",
-            first.install.machine
-        ));
-    }
-    Error::unless_all_done(ended.len() - failed, failed, failures.join("\nmuster: "))
-}
-
-/// The install has succeeded, so what cannot be read here is no error.
-async fn ssh_command(context: &Context, machine: &Overview, install: &Install) -> Option<String> {
-    let bootenv = stored::find(context, &["bootenvs", &install.bootenv])
-        .await
-        .ok()
-        .flatten()
-        .unwrap_or_default();
-    let os = bootenv["system"].as_str().unwrap_or(&install.bootenv);
-    let default_user = OTHER_LOGINS
-        .iter()
-        .find(|(name, _)| *name == os)
-        .map_or(Some("root"), |(_, user)| *user)?;
-    let params = context
-        .client
-        .ask(Call::to(&GET_MACHINE_PARAMS, &[&machine.uuid]))
-        .await
-        .map(|page| page.items)
-        .unwrap_or_default();
-    let admin = params
-        .iter()
-        .find(|param| param.name == "admin-user")
-        .and_then(|param| param.value.as_str());
-    // People paste the command into a shell.
-    let is_user_name = |name: &&str| {
-        name.starts_with(char::is_alphabetic)
-            && name
-                .chars()
-                .all(|sign| sign.is_ascii_alphanumeric() || "_-".contains(sign))
-    };
-    let user = admin.filter(is_user_name).unwrap_or(default_user);
-    Some(format!(
-        "ssh {user}@{}",
-        machine.addresses().next().unwrap_or(&machine.name)
-    ))
 }

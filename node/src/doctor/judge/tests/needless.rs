@@ -38,13 +38,14 @@ fn an_alert_that_was_raised_again_is_reported_once() {
     let mut site = site();
     let alert = |at: &str| Alert {
         at: at.to_owned(),
-        kind: "boot_stalled".to_owned(),
+        kind: "wrong_host".to_owned(),
+        advice: Some(("it was refused", "look")),
         about: "m1".to_owned(),
         ..Alert::default()
     };
     cluster_of(&mut site).alerts = vec![alert("noon"), alert("dawn")];
     let findings = judge(&site).into_iter().map(|finding| finding.finding);
-    assert_eq!(Vec::from_iter(findings), ["boot_stalled at noon: m1"]);
+    assert_eq!(Vec::from_iter(findings), ["wrong_host at noon: m1"]);
 }
 
 #[test]

@@ -34,7 +34,7 @@ impl Check<'_> {
                         .require(Verb::Delete, &Target::any(Scope::MACHINES)),
                 }
             }
-            LifecycleCommand::ResealSecrets(_) => self
+            LifecycleCommand::ResealSecrets(_) | LifecycleCommand::ReportHostKeys { .. } => self
                 .rights
                 .require(Verb::Admin, &Target::all(Scope::Cluster)),
         }

@@ -94,10 +94,46 @@ impl State {
                 .filter_map(|name| self.bootenv(name))
                 .any(has_final_file);
         }
+        if param == MachineClaim::USER_DATA && self.has_secret_user_data(machine) {
+            let bootenv = self
+                .install(machine)
+                .and_then(|install| self.bootenv(&install.bootenv));
+            return bootenv.is_some_and(has_final_file);
+        }
         self.is_secure(param)
             && self
                 .all::<Content>()
                 .any(|pack| pack.bootenvs.iter().any(has_final_file) && pack.uses_param(param))
+    }
+
+    /// Whether a machine has user data that came with the request of an install. That is a secret without a declaration.
+    pub fn has_secret_user_data(&self, machine: Uuid) -> bool {
+        let machine = self.machine_with_uuid(machine);
+        machine.is_some_and(|machine| machine.sealed.contains_key(MachineClaim::USER_DATA))
+            && !self.is_secure(MachineClaim::USER_DATA)
+    }
+
+    /// Refuses to install a bootenv that would serve the user data which a machine has for a final file. That of Talos has
+    /// the secrets of its cluster.
+    pub fn check_user_data_stays_secret(
+        &self,
+        machine: &Machine,
+        bootenv: &str,
+    ) -> Result<(), Rejection> {
+        let would_be_served = self.supports(Feature::InstallUserData)
+            && self.has_secret_user_data(machine.uuid)
+            && self.is_final_file_secret(machine.uuid, MachineClaim::USER_DATA)
+            && self
+                .bootenv(bootenv)
+                .is_some_and(|bootenv| bootenv.final_file.is_none());
+        if !would_be_served {
+            return Ok(());
+        }
+        Err(Rejection::Conflict(format!(
+            "machine `{0}` has user data for another kind of OS; give new user data, or first run \
+             `muster params unset user-data --machine {0}`",
+            machine.name
+        )))
     }
 
     /// The lock of a machine, if it is locked.
@@ -154,6 +190,13 @@ impl State {
             )));
         }
         self.check_installs(bootenv, &machine.name)?;
+        // A request that has just written the machine may have replaced its user data. The API checks that one.
+        if self
+            .machine_record(&machine.name)
+            .is_some_and(|record| record.revision != context.revision)
+        {
+            self.check_user_data_stays_secret(machine, bootenv)?;
+        }
         let attempts = attempts.unwrap_or_else(|| self.settings().install_attempts);
         check_attempts("attempts", attempts)?;
         let install = Install {

@@ -16,6 +16,11 @@ impl State {
         self.discovery.former.values()
     }
 
+    /// Whether a machine has lost this MAC at some time.
+    pub(in crate::state) fn is_former_mac(&self, mac: Mac) -> bool {
+        self.discovery.former.contains_key(&Mark::of_mac(mac))
+    }
+
     /// The former marks of a selection.
     pub fn selected_marks(&self, selection: &MarkSelection) -> impl Iterator<Item = &FormerMark> {
         self.former_marks()

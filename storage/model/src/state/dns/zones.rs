@@ -341,7 +341,8 @@ impl State {
         own.or_else(|| Some(machine()?.name.as_str()).filter(|it| is_host_name(it)))
     }
 
-    pub(in crate::state) fn reservation_at(&self, address: Ipv4Addr) -> Option<&Reservation> {
+    /// The reservation of an address.
+    pub fn reservation_at(&self, address: Ipv4Addr) -> Option<&Reservation> {
         self.get(&address.to_string())
     }
 

@@ -135,7 +135,11 @@ impl State {
         let leased = leases
             .iter()
             .map(|lease| MachineAddress::dynamic(lease.address, AddressSource::Lease, lease.mac));
-        let reserved = self.kept_for(machine).map(|address| {
+        // No node gives out an address that is in no subnet. It stays only as the last resort, as the OS may have it.
+        let has_lease = !leases.is_empty() || !external.is_empty();
+        let is_usable =
+            |address: &Ipv4Addr| !has_lease || self.subnet_with(&[*address], *address).is_some();
+        let reserved = self.kept_for(machine).filter(is_usable).map(|address| {
             let mac = self.reservation_at(address).and_then(|kept| kept.mac);
             MachineAddress::dynamic(address, AddressSource::Reservation, mac)
         });

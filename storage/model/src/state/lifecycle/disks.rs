@@ -7,8 +7,8 @@ use crate::layout::StoragePlan;
 use crate::state::table::State;
 use crate::{
     BmcChange, Bootenv, CONFIRM_INSTALL, Disk, DiskChoice, DiskContents, DiskState, Feature,
-    Hardware, INSTALL_DISK, Install, InstallDisks, InstallPhase, Job, Lifecycle, Machine,
-    ObjectKind, Run, Status, Timestamp,
+    Hardware, INSTALL_DISK, Install, InstallDisks, InstallPhase, InstalledMedium, Job, Lifecycle,
+    Machine, Medium, ObjectKind, Run, Status, Timestamp,
 };
 
 impl State {
@@ -29,7 +29,7 @@ impl State {
         machine: Uuid,
         bootenv: &str,
         reinstall: bool,
-    ) -> Option<&'static str> {
+    ) -> Option<String> {
         // A new install takes the place of a suspended one, and is refused for any other.
         let install = self
             .active_install(machine)
@@ -38,11 +38,42 @@ impl State {
             Some(install) if install.bootenv != bootenv => None,
             // The old cluster may have finished it.
             Some(install) if install.is_suspended() => {
-                (!reinstall).then_some("its install is from before a restore")
+                (!reinstall).then(|| "its install is from before a restore".to_owned())
             }
-            Some(_) => Some("this install is already requested"),
+            Some(_) => Some("this install is already requested".to_owned()),
             None if reinstall => None,
-            None => self.why_os_is_there(machine, bootenv),
+            None => {
+                let why = self.why_os_is_there(machine, bootenv)?;
+                Some(
+                    self.other_medium(machine, bootenv)
+                        .unwrap_or_else(|| why.to_owned()),
+                )
+            }
+        }
+    }
+
+    /// Says so if a bootenv has installed the OS of a machine, and would now take another medium or version.
+    fn other_medium(&self, machine: Uuid, bootenv: &str) -> Option<String> {
+        let disk = self.disk_summary(machine);
+        let old = disk
+            .medium
+            .as_ref()
+            .filter(|_| disk.os() == Some(bootenv))?;
+        let new = InstalledMedium::of(self.medium_of(bootenv, self.machine_with_uuid(machine))?);
+        ((&old.name, &old.version) != (&new.name, &new.version)).then(|| {
+            format!(
+                "it has {}; to replace that with {}, add --reinstall",
+                old.describe(),
+                new.describe()
+            )
+        })
+    }
+
+    /// The medium from which an install has booted, or would boot now.
+    pub fn medium_of_install(&self, install: &Install) -> Option<&Medium> {
+        match &install.medium {
+            Some(name) => self.get(name),
+            None => self.medium_of(&install.bootenv, self.machine_with_uuid(install.machine)),
         }
     }
 
@@ -214,12 +245,16 @@ impl State {
             .filter(|targets| lifecycle.has_started_on(targets));
         let machine = self.machine_with_uuid(install.machine);
         let os = DiskState {
+            medium: self
+                .medium_of_install(install)
+                .map(|medium| Box::new(InstalledMedium::of(medium))),
             has_static_addresses: machine
                 .is_some_and(|machine| self.installs_static_addresses(machine)),
             ..DiskState::new(DiskContents::Os, Some(&install.bootenv), self.time())
         };
         let param = |name: &str| self.plain_param(machine, name);
         self.finish_install_on(&mut lifecycle, targets.as_ref(), &os, param);
+        lifecycle.host_keys.clear();
         self.put_disks(lifecycle);
     }
 

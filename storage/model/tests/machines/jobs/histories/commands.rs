@@ -54,4 +54,4 @@ classify! { ClaimCommand touches: Offer Withdraw Claim Release Finish Reseal Ext
 classify! { JobCommand touches: Order Steer Delete Start Appeared Report Tidy Invite Enroll Bind Dismiss; spares: Reseal; }
 classify! { PowerCommand touches: Order Cancel Take Report Saw SawHealth Forget Resume Change Note TakeForCleanup EndCleanup ConfirmFlashEnded; }
 classify! { DiscoveryCommand touches: Found Inventory Judge Ignore Forget Expire ForgetMarks; }
-classify! { LifecycleCommand touches: Maintenance Retirement KeepPruned RestoreDisk PurgeSecrets ResealSecrets; }
+classify! { LifecycleCommand touches: Maintenance Retirement KeepPruned RestoreDisk PurgeSecrets ResealSecrets ReportHostKeys; }

@@ -144,6 +144,13 @@ impl History {
             verdict,
             node: None,
         });
+        if self.chance.below(2) == 0 {
+            self.commit(muster_model::command::LifecycleCommand::ReportHostKeys {
+                machine,
+                attempt: install.present(),
+                keys: vec![format!("ssh-ed25519 {}", self.world.index)],
+            });
+        }
         if status != Status::Failed {
             let (version, server) = (self.world.index, self.server(machine));
             server.disk = std::mem::take(&mut server.coming);

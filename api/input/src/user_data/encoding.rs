@@ -2,10 +2,10 @@
 
 use std::io::Read as _;
 
+use crate::read::{self, Fault};
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use flate2::read::MultiGzDecoder;
-use muster_input::read::{self, Fault};
 
 use super::UserDataError;
 

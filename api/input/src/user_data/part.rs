@@ -1,6 +1,6 @@
 //! Checks one document for cloud-init: the whole user data, or one part of a MIME message.
 
-use muster_input::read::{self, Content, Fault, Field, Node, Room};
+use crate::read::{self, Content, Fault, Field, Node, Room};
 use serde_json::Value;
 
 use super::UserData;

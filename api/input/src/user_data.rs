@@ -6,8 +6,11 @@ mod encoding;
 mod multipart;
 mod part;
 
-use muster_input::read::{self, Fault, Room};
+use crate::read::{self, Fault, Room};
 use serde_json::Value;
+
+/// The most bytes of user data, with the keys and the params that come with it. Clouds allow 16 to 256 KiB.
+pub const SIZE_MAX: usize = 256 << 10;
 
 /// User data as a machine can read it.
 #[derive(Debug)]
@@ -56,7 +59,7 @@ impl UserData {
         if multipart::is_mime(start) {
             return multipart::read(start, room);
         }
-        if start.starts_with('{') && start.contains("\"ignition\"") {
+        if is_ignition(start) {
             check_ignition(&text)?;
             return Ok(Self::unchanged(start));
         }
@@ -66,12 +69,29 @@ impl UserData {
         Ok(part::read(&text, part::type_of(&text), room)?)
     }
 
+    /// Whether a text is in one of the known formats, so that it must not be taken for a YAML value.
+    pub fn is_recognised(given: &str) -> bool {
+        let Ok(text) = encoding::unpack(given, SIZE_MAX) else {
+            // It is compressed, or too large. Reading it will say what is wrong.
+            return true;
+        };
+        let start = multipart::without_envelope(text.trim_start());
+        part::type_of(start).is_some()
+            || multipart::is_mime(start)
+            || is_ignition(start)
+            || is_talos(&text)
+    }
+
     fn unchanged(text: &str) -> Self {
         Self {
             text: text.to_owned(),
             warnings: Vec::new(),
         }
     }
+}
+
+fn is_ignition(text: &str) -> bool {
+    text.starts_with('{') && text.contains("\"ignition\"")
 }
 
 fn is_talos(text: &str) -> bool {

@@ -1,9 +1,9 @@
 //! User data as a MIME message (RFC 2046 §5.1). It stays as it was given, unless cloud-init would misread a part.
 
+use crate::read::{Fault, Room};
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use mailparse::ParsedMail;
-use muster_input::read::{Fault, Room};
 
 use super::part::{self, CLOUD_CONFIG, SCRIPT};
 use super::{UserData, UserDataError, encoding};

@@ -3,7 +3,36 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 
-use super::facts::{Port, Process};
+use serde::{Deserialize, Serialize};
+
+/// A port, and who has it.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Port {
+    /// What is served on it.
+    pub service: String,
+    /// `udp` or `tcp`.
+    pub protocol: String,
+    /// Its number.
+    pub port: u16,
+    /// Processes other than the node that have it.
+    pub others: Vec<Process>,
+}
+
+/// A process.
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Process {
+    /// Absent without the right to look.
+    pub pid: Option<i32>,
+    /// Name of its program.
+    pub name: Option<String>,
+    /// User that it runs as.
+    pub uid: u32,
+}
+
+/// The name of the service whose port a node can share with another server.
+pub const DHCP: &str = "DHCP";
 
 /// A service and where it listens.
 #[derive(Clone, Copy, Debug)]

@@ -1,0 +1,81 @@
+//! Words for disks, so that the command line and the console say the same.
+
+use muster_storage::model::layout::REMAINING_DISKS;
+use muster_storage::model::{Disk, DiskContents, Inventory};
+use muster_storage::{State, Timestamp};
+use serde_json::Value;
+
+const HOUR_SECS: u64 = 3600;
+const DAY_SECS: u64 = 24 * HOUR_SECS;
+
+/// The disk that a selector of `install-disk` or of a layout asks for.
+pub fn selector(selector: &Value) -> String {
+    let text = |value: &Value| {
+        value
+            .as_str()
+            .map_or_else(|| value.to_string(), str::to_owned)
+    };
+    let Some((field, value)) = selector.as_object().and_then(|fields| fields.iter().next()) else {
+        return match selector {
+            Value::Null => "the only disk".to_owned(),
+            rest if rest == REMAINING_DISKS => "each remaining disk".to_owned(),
+            path => format!("the disk {}", text(path)),
+        };
+    };
+    let value = text(value);
+    match field.as_str() {
+        "size" => of_size(&value),
+        "path" => format!("the disk {value}"),
+        "model" => format!("a disk of the model {value}"),
+        "wwn" => format!("the disk with the WWN {value}"),
+        field => format!("the disk with the {field} {value}"),
+    }
+}
+
+fn of_size(size: &str) -> String {
+    if matches!(size, "smallest" | "largest") {
+        return format!("the {size} disk");
+    }
+    let (bound, amount) = match (size.strip_prefix("<="), size.strip_prefix(">=")) {
+        (Some(amount), _) => ("at most ", amount),
+        (_, Some(amount)) => ("at least ", amount),
+        _ => ("", size),
+    };
+    let number = amount.trim_end_matches(char::is_alphabetic);
+    let unit = amount.strip_prefix(number).unwrap_or_default();
+    format!("a disk of {bound}{} {unit}", number.trim())
+}
+
+/// What is known of the data on a disk. An install or an erase since the inventory knows better than that.
+pub fn data_on(state: &State, inventory: &Inventory, disk: &Disk, now: Timestamp) -> String {
+    let lifecycle = state.lifecycle(inventory.machine);
+    let is_newer = |since: Option<Timestamp>| since > Some(inventory.seen_at);
+    let known = lifecycle
+        .disks
+        .get(&disk.serial)
+        .filter(|known| is_newer(known.since));
+    // Muster could not tell which disks the install has taken.
+    let may_be_written =
+        is_newer(lifecycle.disk.since) && lifecycle.disk.contents != DiskContents::Erased;
+    match known.map(|known| (known.contents, known)) {
+        Some((DiskContents::Os, known)) => format!("has {}", known.os_title().unwrap_or("an OS")),
+        Some((DiskContents::Erased, known)) => {
+            format!("erased {}", age(known.since.unwrap_or(now), now))
+        }
+        Some((DiskContents::Data, _)) => "has volumes of its storage layout".to_owned(),
+        None if disk.blank && !may_be_written => {
+            format!("no data found {}", age(inventory.seen_at, now))
+        }
+        Some((DiskContents::PartlyWritten | DiskContents::Unknown, _)) | None => {
+            "may have data".to_owned()
+        }
+    }
+}
+
+fn age(then: Timestamp, now: Timestamp) -> String {
+    match now.secs_since(then) {
+        secs if secs < 2 * HOUR_SECS => "in the last two hours".to_owned(),
+        secs if secs < 2 * DAY_SECS => format!("{} hours ago", secs / HOUR_SECS),
+        secs => format!("{} days ago", secs / DAY_SECS),
+    }
+}

@@ -1,0 +1,109 @@
+//! `muster machines known-hosts`.
+
+use clap::Args;
+use muster_client::Error as ClientError;
+use muster_input::options::is_host_name;
+use muster_types::fields::{ADDRESSES6, HOST_KEYS};
+use serde::{Deserialize, Serialize};
+
+use crate::output::grouped;
+use crate::requests::{pages, read};
+use crate::resource::{Selector, search};
+use crate::{Context, Error, overview};
+
+/// What `known-hosts` takes.
+#[derive(Debug, Args)]
+pub struct KnownHostsOptions {
+    /// Names, UUIDs, MACs or IP addresses of the machines.
+    #[arg(value_name = "MACHINE", conflicts_with = "selector")]
+    machines: Vec<String>,
+    #[command(flatten)]
+    selector: Selector,
+}
+
+/// What the user may not read is missing.
+#[derive(Default, Deserialize, Serialize)]
+#[serde(default)]
+struct KnownHost {
+    name: String,
+    address: Option<String>,
+    addresses6: Option<Vec<String>>,
+    host_keys: Option<Vec<String>>,
+}
+
+impl KnownHost {
+    fn lines(&self) -> Vec<String> {
+        // Any other name could be a pattern, and give this machine's key to other hosts.
+        let name = Some(self.name.to_lowercase()).filter(|name| is_host_name(name));
+        let addresses = self.address.iter().chain(self.addresses6.iter().flatten());
+        let hosts = Vec::from_iter(name.into_iter().chain(addresses.cloned())).join(",");
+        let keys = self
+            .host_keys
+            .iter()
+            .flatten()
+            .filter(|_| !hosts.is_empty());
+        keys.map(|key| format!("{hosts} {key}\n")).collect()
+    }
+}
+
+pub async fn run(context: &Context, options: KnownHostsOptions) -> Result<(), Error> {
+    let mut conditions = Vec::new();
+    for key in &options.machines {
+        let name = overview::of_key(context, key).await?.name;
+        conditions.push(Some(format!(
+            "name={}",
+            muster_types::selector::quoted(&name)
+        )));
+    }
+    if conditions.is_empty() {
+        conditions.push(options.selector.condition()?);
+    }
+    let mut hosts = Vec::new();
+    for condition in conditions {
+        hosts.extend(find(context, condition.as_deref()).await?);
+    }
+    if context.printer.for_programs() {
+        context
+            .printer
+            .object(&muster_types::values::to_json(&hosts))?;
+    } else {
+        context
+            .printer
+            .file(&String::from_iter(hosts.iter().flat_map(KnownHost::lines)))?;
+    }
+    let lacking = hosts.iter().filter(|host| host.lines().is_empty());
+    let lacking = Vec::from_iter(lacking.map(|host| host.name.clone()));
+    let remark = format!(
+        "no host keys are known for {}; an OS reports them only at its first boot, if it reaches a node and no key rotation has come between",
+        grouped::names(&lacking)
+    );
+    match (lacking.is_empty(), options.machines.is_empty()) {
+        (true, _) => {}
+        (false, true) => eprintln!("muster: {remark}"),
+        (false, false) => return Err(Error::NotFound(remark)),
+    }
+    Ok(())
+}
+
+async fn find(context: &Context, condition: Option<&str>) -> Result<Vec<KnownHost>, Error> {
+    let fields = |fields: String| search("machines", condition).query("fields", fields);
+    match pages(
+        context,
+        fields(format!("name,address,{ADDRESSES6},{HOST_KEYS}")),
+        None,
+    )
+    .await
+    {
+        Err(Error::Api(ClientError::Problem {
+            status: 400 | 422, ..
+        })) => {
+            // Either the condition is wrong, which this tells, or the node does not know the field.
+            context
+                .client
+                .json(fields("name".to_owned()).query("limit", "1"))
+                .await?;
+            Err(ClientError::OlderNode("known-hosts: the node".to_owned()).into())
+        }
+        found => read(&found?.into()),
+    }
+}

@@ -1,0 +1,207 @@
+//! What goes into an OS with its install, and what the OS says about itself: keys, user data, its title and its host keys.
+
+use std::fs;
+
+use super::{Operator, Rack, words};
+
+const KEY: &str =
+    "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIGvtZgmKrbmPVWEL9xlz1s+HusWY/hX9ShygBXZvKnWG";
+const OTHER_KEY: &str =
+    "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIGvtZgmKrbmPVWEL9xlz1s+HusWY/hX9ShygBXZvKnWH";
+const CONFIG: &str = "#cloud-config\nruncmd: [echo hunter2]\n";
+const FLAGS: &str = "--bootenv os --user-data-file data.yaml --ssh-key-file key.pub";
+
+fn rack_with_files() -> Rack {
+    let rack = Rack::new();
+    fs::write(
+        rack.desk.path("data.yaml"),
+        format!("\u{feff}{}", CONFIG.replace('\n', "\r\n")),
+    )
+    .unwrap();
+    fs::write(rack.desk.path("broken.yaml"), "#cloud-config\nruncmd: [a\n").unwrap();
+    fs::write(rack.desk.path("key.pub"), KEY).unwrap();
+    rack
+}
+
+#[test]
+fn user_data_and_keys_reach_new_known_and_selected_machines_as_secrets() {
+    let rack = rack_with_files();
+    let desk = &rack.desk;
+    desk.check(
+        "machines install web1 --bootenv os --user-data-file broken.yaml",
+        1,
+        "line",
+    );
+    assert_eq!(rack.names("status=pending"), "");
+
+    for (number, machines) in [
+        (3, "web3 --mac 52:54:00:00:01:03"),
+        (1, "web1"),
+        (2, "-l rack=r1 --yes"),
+    ] {
+        desk.done(&format!("machines install {machines} {FLAGS}"));
+        let installer = rack.start_installer(number);
+        assert_eq!(installer.get("user-data"), CONFIG);
+        assert!(installer.get("vendor-data").contains(KEY));
+    }
+    for view in [
+        "machines list -o json",
+        "machines params web1",
+        "history machine web1 --diff",
+        "audit list -o json",
+        "export",
+    ] {
+        assert!(!desk.done(view).contains("hunter2"), "{view}");
+    }
+    assert!(!desk.done("export").contains("user-data"));
+    desk.check("machines secrets web1 user-data", 0, "hunter2");
+    desk.check(
+        "machines offer web1 --pool lab",
+        4,
+        "params unset user-data",
+    );
+}
+
+#[test]
+fn secret_user_data_outlasts_changes_of_its_machine() {
+    let rack = rack_with_files();
+    let desk = &rack.desk;
+    desk.done(&format!("machines install web1 {FLAGS}"));
+    desk.done("machines cancel web1");
+    desk.done("machines label web1 row=a");
+    desk.done("machines rename web1 db1");
+    desk.done("cluster rotate-keys");
+    desk.check("machines secrets db1 user-data", 0, "hunter2");
+
+    fs::write(desk.path("new.yaml"), CONFIG.replace("hunter2", "hunter3")).unwrap();
+    desk.done("params set user-data -f new.yaml --machine db1");
+    assert!(!desk.done("machines get db1").contains("hunter3"));
+    desk.check("machines secrets db1 user-data", 0, "hunter3");
+
+    desk.done("params unset user-data --machine db1");
+    desk.check(
+        "machines offer db1 --pool lab",
+        0,
+        "unset ssh_authorized_keys",
+    );
+    desk.check(
+        &format!("machines install db1 {FLAGS} --override-in-use db1"),
+        4,
+        "machines rebuild",
+    );
+}
+
+#[test]
+fn params_set_takes_user_data_as_a_text_and_other_files_as_yaml() {
+    let rack = rack_with_files();
+    let stored = || rack.json("get web1")["params"]["user-data"].clone();
+    rack.desk
+        .done("params set user-data -f data.yaml --machine web1");
+    assert_eq!(stored(), CONFIG);
+    rack.desk.check(
+        "params set user-data -f broken.yaml --machine web1",
+        2,
+        "line",
+    );
+    fs::write(rack.desk.path("own.yaml"), "owner: ana\n").unwrap();
+    rack.desk
+        .done("params set user-data -f own.yaml --machine web1");
+    assert_eq!(stored()["owner"], "ana");
+}
+
+#[test]
+fn the_host_keys_of_an_os_are_taken_once_and_end_with_it() {
+    let rack = Rack::new();
+    let desk = &rack.desk;
+    let known_hosts = |machines: &str| {
+        let mut command = desk.command(&format!("machines known-hosts {machines}"));
+        String::from_utf8(command.output().unwrap().stdout).unwrap()
+    };
+    desk.done("machines install web1 --bootenv os");
+    let first = rack.start_installer(1);
+    assert!(
+        first.post("host-keys", KEY).is_err(),
+        "the install has not ended"
+    );
+    first.post("report", "").unwrap();
+    desk.check(
+        "machines known-hosts web1",
+        3,
+        "no host keys are known for web1",
+    );
+
+    let sent = format!("{KEY} root@web1\n@cert-authority * {OTHER_KEY}\n");
+    first.post("host-keys", &sent).unwrap();
+    first.post("host-keys", &sent).unwrap();
+    assert!(first.post("host-keys", OTHER_KEY).is_err());
+    assert_eq!(known_hosts("-l rack=r1"), format!("web1 {KEY}\n"));
+
+    desk.done("machines install web1 --bootenv os");
+    let second = rack.start_installer(1);
+    second.post("report", "").unwrap();
+    assert_eq!(known_hosts(""), "");
+    assert!(
+        first.post("host-keys", KEY).is_err(),
+        "the token is that of the earlier install"
+    );
+    second.post("host-keys", OTHER_KEY).unwrap();
+    assert_eq!(known_hosts("web1"), format!("web1 {OTHER_KEY}\n"));
+}
+
+#[test]
+fn machines_with_different_images_show_different_oses() {
+    let rack = Rack::new();
+    let desk = &rack.desk;
+    Operator::of(&rack.site.dir).apply(
+        "
+- {kind: param, name: install-medium, schema: {type: string}}
+- {kind: medium, name: own, system: own, version: '12.9', files: {k: kernel}, boot: {kernel: k}, facts: {title: Debian 12}}
+- {kind: medium, name: noble, system: own, files: {k: kernel}, boot: {kernel: k}}
+- {kind: bootenv, name: own, system: own, installs: true, kernel_args: 'url={{ machine.url }} token={{ machine.token }}'}",
+    );
+    desk.done("params set install-medium noble --machine web2");
+    desk.done("machines install -l rack=r1 --bootenv own --yes");
+    assert!(words(&desk.done("machines list")).contains("web1 pending Debian 12"));
+    (1..=2).for_each(|number| rack.boot(number, "done"));
+    let list = words(&desk.done("machines list"));
+    assert!(
+        list.contains("web1 installed Debian 12") && list.contains("web2 installed noble"),
+        "{list}"
+    );
+    desk.check("machines describe web1", 0, "installed (Debian 12)");
+    desk.check("machines describe web1", 0, "from medium own, version 12.9");
+    assert_eq!(rack.json("describe web1")["disk"]["bootenv"], "own");
+
+    desk.done("params set install-medium noble --machine web1");
+    let plan = desk.check(
+        "machines install -l rack=r1 --bootenv own --dry-run",
+        0,
+        "add --reinstall",
+    );
+    assert!(
+        plan.contains("Debian 12 (medium `own`, version 12.9)") && plan.contains("noble (medium"),
+        "{plan}"
+    );
+    desk.check("machines install web1 --bootenv ubuntu", 3, "ubuntu-24.04");
+}
+
+#[test]
+fn the_user_data_for_a_final_file_reaches_no_other_os() {
+    let rack = rack_with_files();
+    let desk = &rack.desk;
+    Operator::of(&rack.site.dir).apply(
+        "
+- {kind: template, name: config, contents: '{{ params[\"user-data\"] }}'}
+- {kind: bootenv, name: sealed, installs: true, kernel: kernel, files: [{path: config, template: config}], final_file: config}",
+    );
+    desk.done("machines install web1 --bootenv sealed --user-data-file data.yaml");
+    desk.done("machines cancel web1");
+    for flags in ["", "--ssh-key-file key.pub"] {
+        desk.check(
+            format!("machines install web1 --bootenv os {flags}").trim(),
+            4,
+            "another kind of OS",
+        );
+    }
+    desk.done(&format!("machines install web1 {FLAGS}"));
+}
