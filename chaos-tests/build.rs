@@ -12,16 +12,16 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
             .emit_rerun_if_changed(false)
             .compile_fds(protox::compile([file], [dir])?)?;
     }
-    compile_preload()
+    compile_preload("preload/slow_sync.rs")?;
+    compile_preload("preload/wall_clock.rs")
 }
 
-/// Compiles the library that the lab preloads into nodes with a slow disk.
-fn compile_preload() -> Result<(), Box<dyn std::error::Error>> {
-    const SOURCE: &str = "preload/slow_sync.rs";
-    println!("cargo::rerun-if-changed={SOURCE}");
+/// Compiles a library that the lab preloads into nodes.
+fn compile_preload(source: &str) -> Result<(), Box<dyn std::error::Error>> {
+    println!("cargo::rerun-if-changed={source}");
     let status = std::process::Command::new(std::env::var("RUSTC")?)
         .args([
-            SOURCE,
+            source,
             "--edition=2024",
             "--crate-type=cdylib",
             "-Cstrip=symbols",
@@ -29,7 +29,7 @@ fn compile_preload() -> Result<(), Box<dyn std::error::Error>> {
         .args(["--out-dir", &std::env::var("OUT_DIR")?])
         .status()?;
     if !status.success() {
-        return Err(format!("cannot compile {SOURCE}").into());
+        return Err(format!("cannot compile {source}").into());
     }
     Ok(())
 }

@@ -90,7 +90,6 @@ suites=(
     pxelinux        # another loader for BIOS, and the modules that it loads
     syslinux-common
     grub-efi-amd64-signed # another loader for UEFI, as it is
-    libfaketime     # faults: wall clocks of nodes that jump
     chromium        # opens the console
     fonts-inter     # the type in its pictures
     prometheus      # scrapes nodes of the tests; promtool checks deploy/monitoring

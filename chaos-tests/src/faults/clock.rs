@@ -1,13 +1,12 @@
-//! A settable wall clock for each node: `libfaketime` is preloaded and shifts `CLOCK_REALTIME` by an offset in a file.
+//! A settable wall clock for each node: a preloaded library shifts `CLOCK_REALTIME` by an offset in a file.
 //! Monotonic clocks and the host's clock stay as they are, and so do the times with which the kernel stamps packets.
 
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use anyhow::{Context, Result};
 
-/// Where Debian's `libfaketime` is, below the directory of the architecture.
-const LIBRARY: &str = "faketime/libfaketimeMT.so.1";
+const LIBRARY: &[u8] = include_bytes!(concat!(env!("OUT_DIR"), "/libwall_clock.so"));
 
 /// The wall clock of one node.
 #[derive(Clone, Debug)]
@@ -19,46 +18,27 @@ pub struct WallClock {
 impl WallClock {
     /// Creates a clock whose offset is kept in a file. The offset starts at zero.
     pub fn at(file: PathBuf) -> Result<Self> {
-        let clock = Self {
-            library: library()?,
-            file,
-        };
+        let library = file.with_extension("clock.so");
+        fs::write(&library, LIBRARY).context("writing the library for clocks")?;
+        let clock = Self { library, file };
         clock.set(0)?;
         Ok(clock)
     }
 
     /// The environment variables that the node's process needs.
     pub fn environment(&self) -> Vec<(String, String)> {
-        let file = self.file.display().to_string();
         [
-            ("LD_PRELOAD", self.library.display().to_string()),
-            ("FAKETIME_TIMESTAMP_FILE", file),
-            // The file is read once a second: a jump is seen within one.
-            ("FAKETIME_CACHE_DURATION", "1".to_owned()),
-            ("FAKETIME_DONT_FAKE_MONOTONIC", "1".to_owned()),
-            ("NO_FAKE_STAT", "1".to_owned()),
+            ("LD_PRELOAD", &self.library),
+            ("WALL_CLOCK_FILE", &self.file),
         ]
-        .map(|(name, value)| (name.to_owned(), value))
+        .map(|(name, path)| (name.to_owned(), path.display().to_string()))
         .to_vec()
     }
 
-    /// Sets the clock to differ from the real time by `offset` milliseconds.
+    /// Sets the clock to differ from the real time by `offset` milliseconds. The node sees it within a second.
     pub fn set(&self, offset: i64) -> Result<()> {
-        let sign = if offset < 0 { '-' } else { '+' };
         let part = self.file.with_extension("part");
-        let size = offset.unsigned_abs();
-        let text = format!("{sign}{}.{:03}\n", size / 1000, size % 1000);
-        fs::write(&part, text).context("writing the setting of a clock")?;
+        fs::write(&part, offset.to_string()).context("writing the setting of a clock")?;
         fs::rename(&part, &self.file).context("setting a clock")
     }
-}
-
-fn library() -> Result<PathBuf> {
-    let directories = fs::read_dir("/usr/lib").context("listing /usr/lib")?;
-    let mut paths = directories
-        .flatten()
-        .map(|entry| entry.path().join(Path::new(LIBRARY)));
-    paths
-        .find(|path| path.is_file())
-        .context("no libfaketime, which sets the clocks of nodes: run `make setup`")
 }

@@ -273,31 +273,12 @@ fn a_record_of_thousands_of_entries_is_sealed_and_verified() -> Result<()> {
     memory_growth(1, 12).map(drop)
 }
 
-/// The heap rises and falls by a few megabytes, so its size is the median of so many rounds.
+/// The buffers of RocksDB rise and fall by 50 MB, so the size of the heap is the median of so many rounds.
 const ROUNDS_MEASURED: u32 = 1000;
 
-/// The allocator reserves its heap in mappings of a gibibyte. No other mapping of a node is half as large.
-const HEAP_MAPPING_KIB: u32 = 512 << 10;
-
-/// The resident megabytes of the heap of a node's own code. Its whole resident size says too little: the buffers of RocksDB
-/// rise and fall by 50 MB, and the kernel drops and reloads as much of the program.
+/// The resident megabytes of a node's heap. That leaves out its program, which the kernel drops and reloads.
 fn heap_megabytes(node: &Node) -> Result<f64> {
-    let pid = node.pid().context("the node has ended")?;
-    let mappings = fs::read_to_string(format!("/proc/{pid}/smaps"))?;
-    let kib_of = |field: &'static str| {
-        let values = mappings
-            .lines()
-            .filter_map(move |line| line.strip_prefix(field));
-        values.map(|value| value.trim_end_matches("kB").trim().parse::<u32>())
-    };
-    let mut heap_kib = 0;
-    for (size, resident) in kib_of("Size:").zip(kib_of("Anonymous:")) {
-        if size? >= HEAP_MAPPING_KIB {
-            heap_kib += resident?;
-        }
-    }
-    ensure!(heap_kib > 0, "no mapping is the heap:\n{mappings}");
-    Ok(f64::from(heap_kib) * 1024.0 / 1e6)
+    Ok(f64::from(u32::try_from(node.memory_kib("RssAnon")?)?) * 1024.0 / 1e6)
 }
 
 /// Writes 200 entries in each round. Returns the megabytes by which the heap grew after the warm-up.
