@@ -8,6 +8,7 @@ pub(crate) mod seal;
 use std::fs::File;
 use std::io::{self, Write};
 use std::sync::Arc;
+use std::time::{Duration, Instant};
 
 use muster_storage::backup::{self, ArtifactNote, Header, Writer};
 use muster_storage::blobs::Blobs;
@@ -30,6 +31,9 @@ use crate::secrets::Secrets;
 use crate::store::note;
 use crate::wire::proto;
 
+/// How long a backup waits for rows that are being written, and the pause between two looks.
+const ROWS_WAIT: (Duration, Duration) = (Duration::from_secs(60), Duration::from_millis(5));
+
 /// Writes a backup of what this node has applied. Blocks.
 pub fn write(
     node: &Node,
@@ -47,6 +51,7 @@ pub fn write(
     let parent = node.memory.snapshots();
     let dir = TempDir::with_prefix_in("backup-", parent).map_err(writing())?;
     let files = dir.path().join("rows");
+    wait_for_rows(node).map_err(writing())?;
     let rows = node.memory.rows();
     rows.checkpoint(&files).map_err(writing())?;
     let rows = rows.open_checkpoint(&files).map_err(writing())?;
@@ -104,6 +109,22 @@ pub fn write(
     let mut out = writer.finish().map_err(writing())?;
     out.flush().map_err(writing())?;
     Ok(header)
+}
+
+/// The state in memory is ahead of the rows for a moment. A backup must have each change that its caller has seen.
+fn wait_for_rows(node: &Node) -> io::Result<()> {
+    let seen = node.memory.read(|state| state.revision());
+    let (written, end) = (node.memory.progress(), Instant::now() + ROWS_WAIT.0);
+    while written.borrow().revision < seen {
+        if Instant::now() >= end {
+            return Err(io::Error::new(
+                io::ErrorKind::TimedOut,
+                "the data disk has not taken the latest changes",
+            ));
+        }
+        std::thread::sleep(ROWS_WAIT.1);
+    }
+    Ok(())
 }
 
 /// What a copy of rows is of, and its cluster record.
