@@ -128,7 +128,7 @@ fn a_storage_layout_is_shown_on_the_discovered_disks() {
             "└─sda4 part 891.5G",
             "├─root lvm 30G ext4 /",
             "└─var lvm 445.7G xfs /var",
-            "sdb disk 894.1G kept serial S4EVNX0B, blank when discovered",
+            "sdb disk 894.1G kept serial S4EVNX0B, no data found in the last two hours",
             "└─sdb1 part 894.1G ext4 /data",
         ]
     );

@@ -138,7 +138,7 @@ fn mistakes_are_named_in_words_and_all_at_once() {
     user.check(
         "params set timezone US/Easter",
         0,
-        "did you mean `US/Eastern`",
+        "did you mean `America/New_York`",
     );
     user.check(
         "params set timezone America/Berlin",

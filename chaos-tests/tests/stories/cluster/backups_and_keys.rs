@@ -29,7 +29,8 @@ fn a_backup_fails_before_it_fills_the_disk_of_its_node() -> Result<()> {
         cluster.apply(content::SUBNET)?;
         fs::write(&image, vec![7; 16 << 20])?;
         let image = image.display().to_string();
-        node.cli(&["artifacts", "upload", &image])?.ok()?;
+        node.cli(&["artifacts", "upload", &image, "--path", "image"])?
+            .ok()?;
         let dir = node.data_dir().join("backups");
         fs::create_dir(&dir)?;
         node.stop(TIMEOUT)?;

@@ -147,7 +147,7 @@ fn a_site_is_restored_from_the_copy_that_rclone_has_made() -> Result<()> {
         ensure!(fs::read_to_string(&output)?.contains("didn't find section"));
         ensure!(fs::metadata(&output)?.permissions().mode() & 0o077 == 0);
         let bundle = lab.join("bundle.tar.gz").display().to_string();
-        node.cli(&["support-bundle", &bundle])?.ok()?;
+        node.cli(&["support", "bundle", &bundle])?.ok()?;
         let bundled = run(Command::new("tar").args(["-xzOf", &bundle]))?;
         for shown in [doctor, node.log(), bundled] {
             ensure!(shown.contains("backup command") && !shown.contains("didn't find section"));

@@ -74,6 +74,8 @@ lvm() {
 }
 END
     printf '#!/bin/sh\nfor script; do :; done\n. /mocks\n. "$script"\n' | install /dev/stdin "$root/bin/systemd-run"
+    # The report of the host keys is not what this checks.
+    printf '#!/bin/sh\ncat >/dev/null\n' | install /dev/stdin "$root/bin/bash"
     : >"$root/etc/growroot-disabled"
     inside "$1/seed/vendor-data" >&2
     [ ! -e "$root/commands" ]
