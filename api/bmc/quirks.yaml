@@ -30,7 +30,7 @@
   source: openstack/sushy, connector.py; it is not ready after the last operation
   busy: [InvalidOperationForSystemState]
 - vendor: Supermicro
-  source: DMTF/Redfishtool, pull request 106; without a mode it falls back to BIOS
+  source: DMTF/Redfishtool, pull request 106; without a mode it falls back to BIOS, but an X10 refuses one
   boot_mode: firmware
 - vendor: Ami
   source: DMTF/Redfish-Tacklebox, issue 144; some of them do not name their settings object
@@ -45,6 +45,10 @@
 - vendor: Lenovo
   source: NVIDIA/libredfish, tests/mockups
   cd_drive: /EXT
+- vendor: Supermicro
+  model: ARS-111GL-NHR
+  source: openstack/sushy, commit 595ffbc; it offers UsbCd, and does not boot from it
+  cd_target: Cd
 - vendor: Supermicro
   source: openstack/sushy, resources/system/system.py
   cd_target: UsbCd
@@ -135,3 +139,28 @@
     bios: {Targets: [$component]}
     bmc: {Targets: [$manager], "@Redfish.OperationApplyTime": Immediate}
     other: {Targets: [$component]}
+- vendor: Dell
+  source: NVIDIA/libredfish, tests/mockups
+  write_only_settings: {SetBootOrderFqdd: SetBootOrderEn}
+  pxe_settings: '^PxeDev\d+EnDis$'
+- vendor: Dell
+  source: dell/iDRAC-Redfish-Scripting, ChangeIdracUserPasswordREDFISH.py
+  forced_password:
+    user: root
+    path: /redfish/v1/Managers/iDRAC.Embedded.1/Oem/Dell/DellAttributes/iDRAC.Embedded.1
+    attribute: Users.2.Password
+- vendor: Dell
+  source: NVIDIA/libredfish, dell.rs; a job has the id of its controller in its name
+  drives_outside_links: true
+  raid_job: [RAID., BOSS., AHCI.]
+- vendor: Hp
+  source: HewlettPackard/ilo-redfish-emulator, mockups and system_storage_volume_api.py
+  pxe_settings: 'NicBoot\d+$'
+  devices_found: {path: /Oem/Hpe/DeviceDiscoveryComplete/DeviceDiscovery, value: vMainDeviceDiscoveryComplete}
+  volume_name: DisplayName
+- vendor: Lenovo
+  source: NVIDIA/libredfish, tests/mockups
+  pxe_settings: 'IPv[46]PXESupport'
+- vendor: Supermicro
+  source: NVIDIA/libredfish, tests/mockups
+  pxe_settings: 'IPv[46]PXESupport'

@@ -124,7 +124,7 @@ impl Schedule {
     }
 
     /// Whether the node with this rank among so many members is to make a backup now. One from before the last
-    /// change of the keys does not count, and then no node waits for its turn.
+    /// change of the keys or of a BMC password does not count, and then no node waits for its turn.
     fn is_due(
         &self,
         newest: Option<Timestamp>,
@@ -319,7 +319,9 @@ impl Backups {
         // Read at each look, so that a broken file shows long before the next backup is due.
         let file = schedule.passphrase_file.clone();
         let passphrase = tokio::task::spawn_blocking(move || read_passphrase(&file)).await??;
-        if schedule.is_due(newest, last_key_change(cluster), now, rank(cluster)) {
+        let secrets_changed =
+            last_key_change(cluster).max(cluster.read(|state| state.last_generated_password()));
+        if schedule.is_due(newest, secrets_changed, now, rank(cluster)) {
             let missing = back_up(app, schedule, directory.clone(), passphrase, now).await?;
             self.status.lock().missing = missing;
             self.status.lock().newest = Some(now);

@@ -1,4 +1,4 @@
-//! What a [`Session`] can do only by Redfish: BIOS settings, firmware updates and virtual media.
+//! What a [`Session`] can do only by Redfish: BIOS settings, firmware updates, virtual media, passwords and RAID volumes.
 
 use std::path::PathBuf;
 
@@ -7,8 +7,10 @@ use muster_model::{
 };
 
 use crate::order::{
-    Ending, Fence, Firmware, Notes, carry_out, clean_up, configure, power_on_again,
+    Ending, Fence, Firmware, NewPassword, Notes, carry_out, change_password, clean_up, configure,
+    power_on_again,
 };
+use crate::raid::RaidController;
 use crate::{Driver, Session, problem};
 
 /// Why a change cannot be made by IPMI.
@@ -40,6 +42,29 @@ impl Session {
         }
     }
 
+    /// The RAID controllers of the machine. Read the status first.
+    pub async fn storage(&mut self) -> Result<Vec<RaidController>, BmcProblem> {
+        match &mut self.0 {
+            Driver::Redfish(redfish) => redfish.read_storage().await,
+            Driver::Ipmi(_) => Err(problem(BmcCause::Answer, NEEDS_REDFISH)),
+        }
+    }
+
+    /// As [`carry_out`], for an order that changes the password.
+    pub async fn change_password(
+        &mut self,
+        fence: &mut impl Notes,
+        (power, order): (&Power, &PowerOrder),
+        new: &NewPassword,
+    ) -> Option<Ending> {
+        match &mut self.0 {
+            Driver::Redfish(redfish) => {
+                change_password(&mut **redfish, fence, (power, order), new).await
+            }
+            Driver::Ipmi(_) => Some(Ending::unstarted(power, NEEDS_REDFISH.to_owned())),
+        }
+    }
+
     /// Undoes what a failed or cancelled action has left behind. None if this node did not get a turn.
     pub async fn clean_up(
         &mut self,
@@ -56,7 +81,7 @@ impl Session {
         }
     }
 
-    /// As [`carry_out`], for every kind of order.
+    /// As [`carry_out`], for every other kind of order.
     pub async fn carry_out(
         &mut self,
         fence: &mut impl Notes,

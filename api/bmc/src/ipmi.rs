@@ -50,18 +50,29 @@ impl Ipmi {
         }
     }
 
-    /// A refused login is tried once more if it has worked before.
+    pub fn target(&self) -> &Target {
+        &self.target
+    }
+
+    /// After a refusal it tries the next password, or else the same one again if that has worked before.
     async fn log_in(&mut self) -> Result<Session, BmcProblem> {
-        let is_refused = |opened: &Result<Session, BmcProblem>| {
-            opened.as_ref().is_err_and(|it| it.cause == BmcCause::Login)
-        };
         let mut opened = Session::open(&self.target).await;
-        if is_refused(&opened) && self.target.login == Login::Worked {
-            tokio::time::sleep(LOGIN_PAUSE).await;
+        while opened.as_ref().is_err_and(|it| it.cause == BmcCause::Login) {
+            self.target.logins.note_refusal();
+            if !self.target.may_log_in() {
+                break;
+            }
+            if !self.target.logins.take_next() {
+                if self.target.login != Login::Worked {
+                    break;
+                }
+                tokio::time::sleep(LOGIN_PAUSE).await;
+            }
             opened = Session::open(&self.target).await;
         }
         if opened.is_ok() {
             self.target.login = Login::Worked;
+            self.target.logins.note_success();
         }
         // Then it has no free session.
         self.is_busy = opened

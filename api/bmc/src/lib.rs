@@ -7,19 +7,23 @@ mod changes;
 pub mod check;
 pub mod hardware;
 mod ipmi;
+mod login;
 pub mod order;
+pub mod raid;
 mod redfish;
 
 use std::net::{Ipv4Addr, SocketAddr};
 use std::time::Duration;
 
 use muster_model::{
-    Bmc, BmcCause, BmcHost, BmcIdentity, BmcProblem, BmcProtocol, Mac, Power, PowerStep, Sha256,
+    Bmc, BmcCause, BmcHost, BmcIdentity, BmcProblem, BmcProtocol, Mac, Power, PowerStep,
+    RefusedLogins, Sha256, Timestamp,
 };
 use serde_json::Value;
 
 pub use changes::{NEEDS_REDFISH, Source};
 pub use ipmi::sol::Sol;
+pub use login::{Logins, NodeRefusals, Password};
 use order::{Controller, Fence, Firmware, NotSet, Permit, Status, Unsent};
 pub use redfish::quirks::check_quirks;
 
@@ -59,7 +63,7 @@ pub struct Target {
     port: Option<u16>,
     protocol: Option<BmcProtocol>,
     user: String,
-    password: String,
+    logins: Logins,
     certificate: Option<Sha256>,
     login: Login,
     /// The serial that it said first.
@@ -73,7 +77,7 @@ impl Target {
     /// The target for a controller. `leased` finds the address that a MAC has.
     pub fn new(
         bmc: &Bmc,
-        password: String,
+        logins: impl Into<Logins>,
         leased: impl FnOnce(Mac) -> Option<Ipv4Addr>,
     ) -> Result<Self, BmcProblem> {
         let place = bmc
@@ -93,7 +97,7 @@ impl Target {
             port: place.port,
             protocol: place.protocol,
             user: bmc.user.clone(),
-            password,
+            logins: logins.into(),
             certificate: bmc.certificate,
             login: Login::Untried,
             recorded_serial: None,
@@ -122,7 +126,7 @@ impl Target {
 
     /// The user and the password.
     pub fn credentials(&self) -> (&str, &str) {
-        (&self.user, &self.password)
+        (&self.user, &self.logins.current().text)
     }
 
     /// Adds what the cluster has recorded of the controller.
@@ -135,6 +139,31 @@ impl Target {
         };
     }
 
+    /// Allows for logins that other sessions have had refused. Each round tries in another way, because its few logins
+    /// do not reach all passwords, both as Basic logins and for a session.
+    pub fn follow_refusals(&mut self, refused: &RefusedLogins, now: Timestamp) {
+        self.logins.count_earlier(refused.counted(now));
+        if self.logins.has_others() {
+            self.shortcuts.needs_session |= refused.rounds % 2 == 1;
+            let count = u32::try_from(self.logins.all().count()).unwrap_or(1);
+            for _ in 0..refused.rounds / 2 % count {
+                self.logins.take_next();
+            }
+        }
+    }
+
+    /// Whether another refusal could not lock the account. A password that was refused before gets one try.
+    fn may_log_in(&self) -> bool {
+        let is_spent =
+            self.login == Login::Refused && self.logins.refused() > 0 && !self.logins.has_others();
+        self.logins.may_try() && !is_spent
+    }
+
+    /// The logins so far.
+    pub fn logins(&self) -> &Logins {
+        &self.logins
+    }
+
     /// Sets the quirks of the site, which come before the built-in ones. See [`check_quirks`].
     pub fn set_site_quirks(&mut self, entries: &[Value]) {
         self.site_quirks = entries.to_vec();
@@ -144,7 +173,7 @@ impl Target {
     pub fn take_shortcuts(&mut self, found: Shortcuts) {
         self.shortcuts = Shortcuts {
             system: self.shortcuts.system.take().or(found.system),
-            needs_session: found.needs_session,
+            needs_session: self.shortcuts.needs_session || found.needs_session,
         };
     }
 
@@ -200,6 +229,22 @@ impl Session {
         match &self.0 {
             Driver::Redfish(it) => it.shortcuts(),
             Driver::Ipmi(_) => Shortcuts::default(),
+        }
+    }
+
+    /// Its target, with the password that it uses now.
+    pub fn target(&self) -> &Target {
+        match &self.0 {
+            Driver::Redfish(it) => it.target(),
+            Driver::Ipmi(it) => it.target(),
+        }
+    }
+
+    /// The MACs of a machine that is on, once its POST has found all NICs. Read the status first.
+    pub async fn macs_after_post(&mut self) -> Option<Vec<Mac>> {
+        match &mut self.0 {
+            Driver::Redfish(it) => it.macs_after_post().await,
+            Driver::Ipmi(_) => None,
         }
     }
 

@@ -7,7 +7,9 @@ mod cleanup;
 mod controller;
 mod flasher;
 mod media;
+mod password;
 mod progress;
+mod raid;
 mod shutdown;
 mod tasks;
 mod update;
@@ -25,6 +27,9 @@ pub use cleanup::power_on_again;
 pub(crate) use controller::Turns;
 pub use controller::{Controller, Fence, Firmware, NoTurn, NotSet, Notes, Permit, Status, Unsent};
 pub use flasher::{BootProgress, BootStage, Component, ComponentKind, Flasher, Patience};
+pub use password::NewPassword;
+pub(crate) use password::{Accounts, change_password};
+pub(crate) use raid::Volumes;
 pub use tasks::TaskState;
 pub use update::update_firmware;
 
@@ -39,6 +44,9 @@ const LOOKS: (Duration, Duration) = (Duration::from_millis(250), Duration::from_
 
 /// For how long a controller may be busy or away. Many need that long to restart.
 const PASSING: Duration = Duration::from_secs(120);
+
+/// For how long a change that got no answer may still take effect. Until then it is not repeated or cleaned up.
+const LATE: Duration = Duration::from_secs(120);
 
 /// For how long one is tried that has not answered at all yet. Most of these are dead.
 const FIRST_CONTACT: Duration = Duration::from_secs(2);
@@ -83,6 +91,13 @@ pub async fn carry_out(
     let mut work = Work::new(controller, fence, (power, order));
     let result = work.run(order, firmware).await;
     work.ending(result)
+}
+
+fn step_to(state: PowerState) -> PowerStep {
+    match state {
+        PowerState::On => PowerStep::On,
+        PowerState::Off => PowerStep::Off,
+    }
 }
 
 fn failed(why: impl Into<String>) -> Stop {
@@ -343,7 +358,7 @@ impl<'a, C: Controller, F: Fence> Work<'a, C, F> {
             let why = match set {
                 Ok(()) => return Ok(None),
                 Err(NotSet::NoTurn(why)) => return Err(self.without_turn(why)),
-                Err(NotSet::NotYet(why)) => why,
+                Err(NotSet::NotYet(why) | NotSet::Unanswered(why)) => why,
                 Err(NotSet::Failed(why)) if has_failed => return Ok(Some(why)),
                 Err(NotSet::Failed(why)) => {
                     has_failed = true;
@@ -361,14 +376,16 @@ impl<'a, C: Controller, F: Fence> Work<'a, C, F> {
     /// Brings the machine into a state. A step in doubt is sent once more, but only when the first can no longer be on
     /// its way: it could otherwise arrive after the next step.
     async fn reach(&mut self, wanted: PowerState) -> Result<(), Stop> {
-        let step = match wanted {
-            PowerState::On => PowerStep::On,
-            PowerState::Off => PowerStep::Off,
-        };
+        self.reach_in(wanted, step_to(wanted)).await
+    }
+
+    /// The same, in turns for this step.
+    async fn reach_in(&mut self, wanted: PowerState, turn: PowerStep) -> Result<(), Stop> {
+        let step = step_to(wanted);
         let mut pauses = Pauses::begin();
         let mut was_in_doubt = false;
         while !self.is(wanted) {
-            let permit = self.permit(step).await?;
+            let permit = self.permit(turn).await?;
             let (patience, phase, said) = match self.controller.send(step, permit).await {
                 Ok(()) => (
                     SETTLE,

@@ -1,5 +1,6 @@
 //! Redfish (DMTF DSP0266): finds the system of a controller, reads it and switches it.
 
+mod accounts;
 mod actions;
 mod bios;
 mod boot;
@@ -18,6 +19,7 @@ mod payload;
 pub mod quirks;
 mod recording;
 mod registry;
+mod storage;
 mod tasks;
 mod update;
 mod writes;
@@ -32,7 +34,9 @@ use muster_model::{
 use serde_json::{Value, json};
 use tokio::time::Instant;
 
-use crate::order::{Controller, Fence, Firmware, NotSet, Permit, Status, Turns, Unsent};
+use crate::order::{
+    BootStage, Controller, Fence, Firmware, Flasher as _, NotSet, Permit, Status, Turns, Unsent,
+};
 use crate::{Shortcuts, Target, problem};
 use client::{Change, Client};
 use link::{Answer, Link, Timeouts};
@@ -63,7 +67,7 @@ pub async fn probe(target: &Target) -> Result<Sha256, BmcProblem> {
         .body(Payload::text(String::new()))
         .map_err(nonsense)?;
     let answer = link
-        .ask(request)
+        .ask(request, Timeouts::USUAL)
         .await
         .map_err(|why| problem(BmcCause::Unreachable, why))?;
     let is_redfish = answer
@@ -162,6 +166,10 @@ impl Redfish {
         self.client.target.shortcuts.clone()
     }
 
+    pub fn target(&self) -> &Target {
+        &self.client.target
+    }
+
     pub async fn close(&mut self) {
         self.client.close().await;
     }
@@ -190,7 +198,7 @@ impl Redfish {
 
     /// A text of the BMC that may be stored and shown.
     fn masked(&self, text: &str) -> String {
-        link::masked(text, std::slice::from_ref(&self.client.target.password))
+        link::masked(text, &link::secrets_of(&self.client.target))
     }
 
     fn is_off(&self) -> bool {
@@ -305,6 +313,20 @@ impl Redfish {
         self.read_macs().await
     }
 
+    pub async fn macs_after_post(&mut self) -> Option<Vec<Mac>> {
+        if self.system.is_null() || !self.has_found_devices() {
+            return None;
+        }
+        self.read_macs().await.ok()
+    }
+
+    /// Whether the POST has found the NICs and storage controllers, as far as the last status tells.
+    fn has_found_devices(&self) -> bool {
+        let sign = self.known_quirks().devices_found;
+        let said = sign.and_then(|sign| Some(*self.system.pointer(&sign.path)? == sign.value));
+        !self.is_off() && self.boot_progress().stage != BootStage::Post && said != Some(false)
+    }
+
     /// What the answer to a change means.
     fn judge(&mut self, answer: &Answer) -> Result<(), Unsent> {
         let status = answer.status.as_u16();
@@ -398,7 +420,7 @@ impl Controller for Redfish {
             if_match: None,
             is_repeatable: step.is_repeatable(),
         };
-        let answer = self.client.change(&change, permit).await?;
+        let answer = self.client.change(&change, permit, Timeouts::USUAL).await?;
         self.judge(&answer)?;
         match self.failure_of_task(&answer).await {
             Some(why) => Err(Unsent::Error(why)),

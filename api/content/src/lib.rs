@@ -138,10 +138,13 @@ mod tests {
     fn built_in_content_of_the_last_release_needs_no_newer_schema() {
         for mut content in Catalog::built_in().unwrap().iter().cloned() {
             content.fit_schema_8();
-            let is_later =
-                ["kubernetes", "pools", "proxmox-ve", "talos"].contains(&content.name.as_str());
+            let schema = match content.name.as_str() {
+                "take-over" => 9,
+                "kubernetes" | "pools" | "proxmox-ve" | "talos" => 8,
+                _ => 5,
+            };
             assert!(
-                muster_model::schema::needs(&content) <= if is_later { 8 } else { 5 },
+                muster_model::schema::needs(&content) <= schema,
                 "{}",
                 content.name
             );

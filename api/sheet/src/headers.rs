@@ -86,12 +86,12 @@ pub const KNOWN: &[(Meaning, &str, &str)] = &[
     (
         Meaning::BmcUser,
         "bmc.user",
-        "bmcuser bmcusername bmclogin bmcbenutzer user username login benutzer",
+        "bmcuser bmcusername bmclogin bmcbenutzer bmcuserid bmcdefaultuser bmcdefaultusername user username login benutzer",
     ),
     (
         Meaning::BmcPassword,
         "bmc.password",
-        "bmcpassword bmcpass bmcpasswd bmcpw bmcpwd bmcpasswort bmcdefaultpassword password pass passwd passwort kennwort",
+        "bmcpassword bmcpass bmcpasswd bmcpw bmcpwd bmcpasswort bmcdefaultpassword bmcuniquepassword bmcfactorypassword password pass passwd passwort kennwort",
     ),
     (Meaning::BmcProtocol, "bmc.protocol", "bmctype bmcprotocol"),
     (Meaning::BmcPort, "bmc.port", "bmcport"),

@@ -6,7 +6,6 @@ use muster_storage::access::Rights;
 use muster_types::agent::Authorities;
 use muster_types::cluster::{CaRotation, RotationBackup};
 
-use crate::node::Question;
 use crate::rotation_obstacles::{Cause, Obstacles};
 
 /// The CAs that agents are to trust.
@@ -52,8 +51,7 @@ async fn backup(cluster: &Cluster) -> Option<RotationBackup> {
     {
         return Some(RotationBackup::Done);
     }
-    let answers = Question::MakesBackups.ask_live_nodes::<bool>(cluster).await;
-    Some(match answers.contains(&Some(true)) {
+    Some(match crate::backups::are_scheduled(cluster).await {
         true => RotationBackup::Scheduled,
         false => RotationBackup::Missing,
     })

@@ -1,6 +1,7 @@
 //! Checks what is written to a site, and shows what it has. The API and the services of a node share this; it serves no HTTP.
 
 pub mod agents_with_ca;
+pub mod backups;
 pub mod ca_rotation;
 pub mod certificates;
 pub mod cluster_error;

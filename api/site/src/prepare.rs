@@ -31,8 +31,8 @@ pub use impact::{Proposed, hurts, subnet6_asks_nodes, told_of_hurts};
 pub use newer_params::check_param_is_current;
 pub use param_typos::misspelt_params;
 pub use seal::{
-    Sealing, open_headers, open_secret, open_value, reseal, resealed, seal_user_data,
-    sealed_for_key, sealing,
+    Sealing, open_headers, open_secret, open_value, reseal, reseal_bmc_password, resealed,
+    seal_bmc_password, seal_user_data, sealed_for_key, sealing,
 };
 pub use size::weight;
 pub use steps::step_warnings;

@@ -31,7 +31,7 @@ use super::write::{AuthenticatedCaller, Caller, write};
 use crate::rest::handlers::Handlers;
 use crate::rest::request::extract::{Forced, ResourcePath};
 use crate::{App, Shared, audit};
-use action::{Action, Change, Decision, Plan};
+use action::{Action, Change, Decision, Plan, PowerRequest};
 
 /// After this time a call begins no further write, so that its answer comes before the client gives up.
 const WORK_TIME: Duration = Duration::from_secs(8);
@@ -45,6 +45,11 @@ pub fn bind(handlers: &mut Handlers) {
     handlers.on(&api::BULK_INSTALL_MACHINES, change::<api::InstallAll>);
     handlers.on(&api::BULK_POWER_MACHINES, change::<api::PowerAll>);
     handlers.on(&api::BULK_BIOS_MACHINES, change::<api::BiosAll>);
+    handlers.on(
+        &api::BULK_ROTATE_PASSWORD_MACHINES,
+        change::<api::RotatePasswordAll>,
+    );
+    handlers.on(&api::BULK_RAID_MACHINES, change::<api::RaidAll>);
     handlers.on(&api::BULK_FIRMWARE_MACHINES, change::<api::FirmwareAll>);
     handlers.on(
         &lifecycle::BULK_MAINTAIN_MACHINES,
@@ -82,11 +87,15 @@ async fn change<C: Change>(
         until: Instant::now() + WORK_TIME,
         pending: Vec::new(),
         planned: 0,
+        warning: None,
         answer: Answer {
             finished: selector.after.clone(),
             ..Answer::default()
         },
     };
+    if matches!(work.action, Action::Power(PowerRequest::Password, _)) {
+        work.warning = muster_site::backups::warning_before_rotation(&app.cluster).await;
+    }
     match selector.keys {
         Some(keys) => {
             Problem::if_too_many("select.keys", keys.len(), PIECE_MAX)?;
@@ -170,6 +179,8 @@ struct Work<'a> {
     pending: Vec<(String, Result<Decision, Problem>)>,
     /// How many of them have a plan.
     planned: usize,
+    /// What is told with the first of them.
+    warning: Option<String>,
     answer: Answer,
 }
 
@@ -186,11 +197,14 @@ impl Work<'_> {
         if is_late || self.answer.count(&Outcome::Done) >= PIECE_MAX {
             return self.answer.add(key, Outcome::Left, BulkItem::default());
         }
-        let plan = match item {
+        let mut plan = match item {
             _ if self.caller.for_object(&key).repeats(self.app) => Ok(Decision::Unchanged),
             Ok(Some(item)) => self.decide(&item).await,
             other => other.map(|_| Decision::Unchanged),
         };
+        if let Ok(Decision::Write(plan)) = &mut plan {
+            plan.notes.extend(self.warning.take());
+        }
         self.planned += usize::from(matches!(plan, Ok(Decision::Write(_))));
         self.pending.push((key, plan));
         tokio::task::coop::consume_budget().await;
@@ -267,7 +281,12 @@ fn skipped(spared: PlannedMachine) -> BulkItem {
 /// Writes, and returns what the answer says about it.
 async fn carry_out(app: &App, caller: &Caller, plan: Plan) -> Result<BulkItem, Problem> {
     let outcome = write(app, caller.clone(), plan.if_match, plan.command).await?;
-    let warnings = [caller.use_warnings.take(), prepare::told(&plan.warnings)].concat();
+    let warnings = [
+        caller.use_warnings.take(),
+        prepare::told(&plan.warnings),
+        plan.notes,
+    ]
+    .concat();
     let warnings = Some(warnings).filter(|texts| !texts.is_empty());
     let dry_run = caller.dry_run.as_ref();
     Ok(BulkItem {

@@ -1,7 +1,6 @@
 //! Who holds which machines, and their releases.
 
 mod changes;
-pub mod inputs;
 pub mod order;
 pub mod pools;
 mod rebuild;

@@ -2,6 +2,7 @@
 
 pub mod bios;
 pub mod bmc_check;
+pub mod bmc_passwords;
 pub mod boot;
 pub mod boot_iso;
 pub mod boots;
@@ -16,6 +17,7 @@ pub mod interfaces;
 pub mod marks;
 mod new_machine;
 pub mod power;
+pub mod raid;
 pub mod redfish;
 pub mod rename;
 pub mod secrets;

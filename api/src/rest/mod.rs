@@ -18,6 +18,7 @@ mod lookup;
 mod machines;
 mod objects;
 mod openapi;
+mod os_inputs;
 mod page;
 mod request;
 mod setup;
@@ -93,6 +94,8 @@ pub(crate) fn handlers() -> Handlers {
         machines::installs::bind,
         machines::power::bind,
         machines::bios::bind,
+        machines::bmc_passwords::bind,
+        machines::raid::bind,
         machines::skipped::bind,
         machines::storage::bind,
         machines::interfaces::bind,

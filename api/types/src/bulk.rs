@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 
-use muster_model::access::Verb::{Delete, Firmware, Install, Power, Write};
+use muster_model::access::Verb::{Delete, Firmware, Install, Power, Raid, RotatePassword, Write};
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -32,6 +32,11 @@ endpoints! {
     pub const BULK_POWER_MACHINES: Endpoint<BulkResult, Bulk<PowerAll>> = post("/bulk/machines/power", OfKind(Power)).dry(Dry::OwnAnswer);
     /// Apply the wanted BIOS settings of the machines that a selector chooses, at most 256 in one call.
     pub const BULK_BIOS_MACHINES: Endpoint<BulkResult, Bulk<BiosAll>> = post("/bulk/machines/bios", OfKind(Firmware)).dry(Dry::OwnAnswer);
+    /// Give the BMCs of the machines that a selector chooses new passwords, at most 256 in one call.
+    pub const BULK_ROTATE_PASSWORD_MACHINES: Endpoint<BulkResult, Bulk<RotatePasswordAll>> =
+        post("/bulk/machines/rotate-password", OfKind(RotatePassword)).dry(Dry::OwnAnswer);
+    /// Give the machines that a selector chooses their RAID volumes, at most 256 in one call.
+    pub const BULK_RAID_MACHINES: Endpoint<BulkResult, Bulk<RaidAll>> = post("/bulk/machines/raid", OfKind(Raid)).dry(Dry::OwnAnswer);
     /// Update firmware on the machines that a selector chooses, at most 256 in one call.
     pub const BULK_FIRMWARE_MACHINES: Endpoint<BulkResult, Bulk<FirmwareAll>> =
         post("/bulk/machines/firmware", OfKind(Firmware)).dry(Dry::OwnAnswer);
@@ -149,6 +154,35 @@ pub struct PowerAll {
 #[schemars(example = json!({"at_once": 5}))]
 #[serde(deny_unknown_fields)]
 pub struct BiosAll {
+    /// How many machines are worked on at a time. Default: 10.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub at_once: Option<u32>,
+    /// A name for these power actions, which share the limit. Default: a new name for each call.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub batch: Option<String>,
+}
+
+/// A request to give the BMCs of many machines new passwords.
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+#[schemars(example = json!({"at_once": 5}))]
+#[serde(deny_unknown_fields)]
+pub struct RotatePasswordAll {
+    /// How many machines are worked on at a time. Default: 10.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub at_once: Option<u32>,
+    /// A name for these power actions, which share the limit. Default: a new name for each call.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub batch: Option<String>,
+}
+
+/// A request to give many machines the volumes of their param `raid-volumes`.
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+#[schemars(example = json!({"at_once": 5}))]
+#[serde(deny_unknown_fields)]
+pub struct RaidAll {
+    /// Also delete the volumes that are not wanted, and take drives that may have data. This needs the permission `install`.
+    #[serde(default)]
+    pub erase: bool,
     /// How many machines are worked on at a time. Default: 10.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub at_once: Option<u32>,

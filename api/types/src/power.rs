@@ -34,6 +34,16 @@ endpoints! {
         delete("/machines/{key}/firmware/update", OfKind(Verb::Firmware)).dry(Dry::Report).conditional();
     /// Name the controller of a machine, and try it.
     pub const SET_BMC: Endpoint<TriedBmc, NewBmc> = put("/machines/{key}/bmc", OfKind(Verb::Power)).dry(Dry::Report);
+    /// Request that the BMC of a machine gets a new password, which Muster generates.
+    pub const ROTATE_BMC_PASSWORD: Endpoint<Power, Nothing> =
+        post("/machines/{key}/bmc/password", OfKind(Verb::RotatePassword)).dry(Dry::Report).conditional().statuses(&[201]);
+    /// Read the password of a machine's BMC, also while the secrets of a deleted machine are kept. This is in the audit log.
+    pub const GET_BMC_PASSWORD: Endpoint<BmcPasswords> = get("/machines/{key}/bmc/password", OfKind(Verb::ReadPassword)).refuses(&[409]);
+    /// Read the RAID volumes of a machine from its BMC, and compare them with its param `raid-volumes`.
+    pub const GET_RAID: Endpoint<Raid> = get("/machines/{key}/raid", OfKind(Verb::Raid)).refuses(&[409]);
+    /// Request that a machine gets the volumes of its param `raid-volumes`. It is powered on or restarted if that is needed.
+    pub const APPLY_RAID: Endpoint<Power, RaidRequest> =
+        post("/machines/{key}/raid", OfKind(Verb::Raid)).dry(Dry::Report).conditional().statuses(&[201]);
     /// Ask the BMC of a machine which features it offers. This only reads, and can take a minute.
     pub const CHECK_BMC: Endpoint<BmcCheck> = get("/machines/{key}/bmc/check", OfKind(Verb::Firmware)).refuses(&[409]);
     /// Let a cluster that was restored switch machines and apply rules again.
@@ -55,6 +65,16 @@ queries! {
 pub struct NewPowerOrder {
     /// What to do.
     pub action: PowerAction,
+}
+
+/// A request to give a machine its RAID volumes.
+#[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
+#[schemars(example = json!({"erase": false}))]
+#[serde(deny_unknown_fields)]
+pub struct RaidRequest {
+    /// Also delete the volumes that are not wanted, and take drives that may have data. This needs the permission `install`.
+    #[serde(default)]
+    pub erase: bool,
 }
 
 /// The BMC of a machine.
@@ -86,7 +106,7 @@ words! {
     /// What a power action does.
     pub enum Action from PowerAction {
         On = "on", Off = "off", Cycle = "cycle", Reset = "reset", Netboot = "netboot",
-        Shutdown = "shutdown", Bios = "bios", Firmware = "firmware", Eject = "eject",
+        Shutdown = "shutdown", Bios = "bios", Firmware = "firmware", Eject = "eject", Password = "password", Raid = "raid",
     }
 }
 
@@ -109,7 +129,90 @@ words! {
     pub enum Support { Yes = "yes", No = "no", Unknown = "unknown" }
 }
 
+words! {
+    /// What Muster knows of a BMC password.
+    pub enum PasswordState { InUse = "in_use", Untried = "untried", Fallback = "fallback", Earlier = "earlier" }
+}
+
+words! {
+    /// What `raid apply` does with a volume.
+    pub enum VolumeChange { Keep = "keep", Create = "create", Delete = "delete" }
+}
+
 answers! {
+    /// The passwords that Muster keeps for the BMC of a machine.
+    pub struct BmcPasswords {
+        /// Name of the machine.
+        pub machine: String = "m1",
+        /// The one that Muster tries first, and then all others.
+        pub passwords: Vec<BmcPassword>,
+    }
+
+    /// One password of a BMC.
+    pub struct BmcPassword {
+        /// The address of the BMC.
+        pub address: String = "10.77.1.50",
+        /// The user.
+        pub user: String = "root",
+        /// The password.
+        pub password: String = "seven-green-herons",
+        /// `untried`: it is tried first, and has not worked yet. `fallback`: it is tried if the first is refused. `earlier`: it
+        /// is for an earlier address, user or certificate, or of a deleted machine.
+        pub state: PasswordState,
+        /// When Muster has generated it. Null if somebody has given it.
+        pub generated_at: Option<Time>,
+    }
+
+    /// The RAID controllers and volumes of a machine.
+    pub struct Raid {
+        /// Name of the machine.
+        pub machine: String = "m1",
+        /// Whether it has the param `raid-volumes`.
+        pub is_declared: bool,
+        /// Why it cannot get the wanted volumes.
+        pub problem: Option<String> = "volume `os`: RAID.SL.3-1 has no RAID 6, only 0, 1, 10",
+        /// The volumes that it has or should have.
+        pub volumes: Vec<RaidVolume>,
+        /// The drives of its RAID controllers.
+        pub drives: Vec<RaidDrive>,
+    }
+
+    /// One RAID volume.
+    pub struct RaidVolume {
+        /// The id of its controller.
+        pub controller: String = "RAID.SL.3-1",
+        /// Its name.
+        pub name: String = "os",
+        /// Its level.
+        pub level: String = "RAID1",
+        /// The ids of its drives.
+        pub drives: Vec<String> = ["Disk.Bay.0", "Disk.Bay.1"],
+        /// Its WWN, by which a storage layout can select it.
+        pub wwn: Option<String> = "600062b2218e23802fdc23942a65f7aa",
+        /// What `raid apply` does with it.
+        pub change: VolumeChange,
+        /// Whether that destroys data, and so needs `erase`.
+        pub erases: bool,
+    }
+
+    /// One drive of a RAID controller.
+    pub struct RaidDrive {
+        /// The id of its controller.
+        pub controller: String = "RAID.SL.3-1",
+        /// The model of its controller.
+        pub controller_model: String = "PERC H755 Front",
+        /// Its id.
+        pub id: String = "Disk.Bay.0",
+        /// Its serial.
+        pub serial: String = "S5YJNA0R700123",
+        /// Its size in GB.
+        pub size_gb: u64 = 960,
+        /// `ssd` or `hdd`.
+        pub media: Option<String> = "ssd",
+        /// The name of the volume that it is in.
+        pub volume: Option<String> = "os",
+    }
+
     /// Which features of Muster a BMC offers.
     pub struct BmcCheck {
         /// Name of the machine.
@@ -156,6 +259,12 @@ answers! {
         pub cleaning_up?: bool,
         /// Whether BIOS values of such an action could not be withdrawn. Actions that may start the machine then try again first.
         pub has_unwanted_bios?: bool,
+        /// When Muster has generated the password that the BMC has.
+        pub password_generated_at?: Option<Time>,
+        /// Whether the BMC was sent a new password, and no login has told yet whether it has that or the old one.
+        pub is_password_in_doubt?: bool,
+        /// Whether Muster logs in with an earlier password, because the one that was given last does not work.
+        pub uses_earlier_password?: bool,
     }
 
     /// A power action on a machine, and its progress.

@@ -105,7 +105,11 @@ impl Rack {
             PowerAction::Cycle | PowerAction::Netboot => did.starts == 1,
             PowerAction::Reset => did.resets == 1,
             PowerAction::Firmware => did.read_version && did.flashes == did.unrepeatable_sent,
-            PowerAction::Shutdown | PowerAction::Bios | PowerAction::Eject => false,
+            PowerAction::Shutdown
+            | PowerAction::Bios
+            | PowerAction::Eject
+            | PowerAction::Password
+            | PowerAction::Raid => false,
         };
         if order.phase == PowerPhase::Done && !is_true {
             self.world

@@ -34,7 +34,7 @@ const OF_MACHINES: &[(&str, &[&str])] = &[
     ("Look", &["list", "describe", "get", "hardware", "interfaces", "storage", "params", "secrets", "known-hosts", "labelled", "watch", "wait"]),
     ("Add and change", &["add", "import", "create", "apply", "edit", "patch", "label", "rename", "enroll"]),
     ("Install and boot", &["install", "cancel", "boot", "timeline", "report", "boots"]),
-    ("Use the BMC", &["power", "console", "health", "locate", "bios", "firmware", "bmc"]),
+    ("Use the BMC", &["power", "console", "health", "locate", "bios", "raid", "firmware", "bmc"]),
     ("Find new machines", &["unknown", "discovered", "accept", "ignore", "forget", "marks", "forget-marks"]),
     ("Share in pools", &["pools", "claims", "offer", "withdraw", "claim", "extend", "transfer", "rebuild", "release"]),
     ("Protect and retire", &["lock", "unlock", "maintenance", "retire", "delete", "deleted", "purge-secrets"]),

@@ -5,6 +5,7 @@ mod bios;
 mod bmc;
 mod bmc_check;
 mod bmc_driver;
+mod bmc_password;
 mod bmc_ssh;
 mod boot;
 mod changes;
@@ -24,6 +25,7 @@ mod lifecycle;
 mod os_inputs;
 mod pools;
 mod power;
+mod raid;
 mod rebuild;
 mod release;
 mod storage;
@@ -88,7 +90,10 @@ pub enum MachineVerb {
     /// Read, compare and apply BIOS settings.
     #[command(subcommand)]
     Bios(bios::BiosCommand),
-    /// Set the BMC of a machine.
+    /// Read, compare and apply hardware RAID volumes.
+    #[command(subcommand)]
+    Raid(raid::RaidCommand),
+    /// Set the BMC of a machine, and change its password.
     #[command(subcommand)]
     Bmc(bmc::BmcVerb),
     /// Open the serial console of a machine, or print its recorded output.
@@ -224,6 +229,7 @@ pub async fn run(context: &Context, verb: MachineVerb) -> Result<(), Error> {
         MachineVerb::Health(options) => health::run(context, options).await,
         MachineVerb::Locate(options) => health::locate(context, options).await,
         MachineVerb::Firmware(verb) => firmware::run(context, verb).await,
+        MachineVerb::Raid(command) => raid::run(context, command).await,
         MachineVerb::Bios(command) => bios::run(context, command).await,
         MachineVerb::Console(options) => console::run(context, options).await,
         MachineVerb::Bmc(verb) => bmc::run(context, verb).await,

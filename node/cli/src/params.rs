@@ -7,7 +7,7 @@ use std::path::PathBuf;
 use clap::{Args, Subcommand};
 use muster_client::{Call, Error as ClientError};
 use muster_model::state::GLOBAL;
-use muster_model::{HIDDEN, MachineClaim, ObjectKind};
+use muster_model::{BIOS_PARAM, HIDDEN, MachineClaim, ObjectKind, RAID_PARAM};
 use muster_types::headers::JSON_PATCH;
 use muster_types::machines::GET_MACHINE_PARAMS;
 use muster_types::nearest::nearest;
@@ -184,6 +184,9 @@ impl Place {
                     "muster: this user data is not stored as a secret; that of `muster machines install --user-data-file` is"
                 );
             }
+            return Ok(Value::Null);
+        }
+        if [BIOS_PARAM, RAID_PARAM].contains(&self.name.as_str()) {
             return Ok(Value::Null);
         }
         if let Some(meant) = nearest(&self.name, GUARDED_NAMES.split_whitespace())

@@ -125,10 +125,14 @@ fn decide(
             if !(has_token || known || is_its) {
                 return Err("this address does not belong to the NIC of the report");
             }
+            // It has booted as a stranger, so without a token, and its BMC has told its MACs since.
+            let is_first = state.may_lack_macs(machine)
+                && machine.bootenv == DISCOVERY
+                && state.inventory(machine.uuid).is_none();
             of_known(
                 state,
                 machine,
-                Some(sighting).filter(|_| has_token || known),
+                Some(sighting).filter(|_| has_token || known || is_first),
                 now,
             )
         }

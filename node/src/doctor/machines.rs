@@ -28,6 +28,10 @@ pub struct Machines {
     pub sharing: Vec<Vec<String>>,
     /// The machines whose firmware update was not seen to end.
     pub flashes_in_doubt: Vec<String>,
+    /// The machines whose BMCs were sent a new password that has not been seen to work.
+    pub passwords_in_doubt: Vec<String>,
+    /// Whether Muster has the only copy of a BMC password.
+    pub has_generated_passwords: bool,
     /// The names of machines with hardware faults, by how serious these are.
     pub faulty: BTreeMap<HealthLevel, Vec<String>>,
     /// Each model whose machines differ in a firmware, with the component and the number of versions.
@@ -209,6 +213,13 @@ impl Machines {
             facts
                 .flashes_in_doubt
                 .extend(power.has_flash_in_doubt().then(|| name.clone()));
+            let password = power.passwords_for(bmc).next();
+            let is_in_doubt =
+                password.is_some_and(|kept| kept.is_unconfirmed()) && !power.changes_password();
+            facts
+                .passwords_in_doubt
+                .extend(is_in_doubt.then(|| name.clone()));
+            facts.has_generated_passwords |= power.passwords_for(bmc).any(|kept| kept.is_generated);
             if let Some(problem) = &power.problem {
                 let known = facts
                     .problems

@@ -166,6 +166,15 @@ features! {
     HostKeys = 9,
     /// A machine can have user data that is a secret without a declaration. That for a final file reaches no other OS.
     InstallUserData = 9,
+    /// A BMC password that works outlasts a write of another one, and refused logins are counted.
+    KeptBmcPasswords = 9,
+    /// A machine with a BMC need not have a MAC. Discovery finds it by its serial.
+    MachinesWithoutMacs = 9,
+    /// Workflows have the steps `bmc_password` and `raid`, and the condition `machine.has_os`. The step `boot: discovery`
+    /// ends with the machine's report.
+    TakeOverSteps = 9,
+    /// A clean-up waits for the last request of a cancelled action, also when a new action has replaced that.
+    UnansweredChanges = 9,
 }
 
 impl State {

@@ -25,6 +25,7 @@ pub enum Variable {
     MachineName,
     HasAgent,
     HasController,
+    HasOs,
     JobFailed,
 }
 
@@ -65,6 +66,7 @@ impl fmt::Display for Variable {
             Self::MachineName => f.write_str("`machine.name`"),
             Self::HasAgent => f.write_str("`machine.has_agent`"),
             Self::HasController => f.write_str("`machine.has_controller`"),
+            Self::HasOs => f.write_str("`machine.has_os`"),
             Self::JobFailed => f.write_str("`job.failed`"),
         }
     }

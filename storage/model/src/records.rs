@@ -15,6 +15,7 @@ mod agent;
 mod alert;
 mod applied;
 mod bmc_change;
+mod bmc_login;
 mod claim;
 mod discovery;
 mod disk_states;
@@ -26,6 +27,7 @@ mod lease;
 mod lifecycle;
 mod member;
 mod power;
+mod raid;
 mod sealed;
 mod timeline;
 mod token;
@@ -36,6 +38,7 @@ pub use applied::{Applied, AppliedBootenv, AppliedField, AppliedFields, SetName}
 pub use bmc_change::{
     BIOS_PARAM, BiosSettings, BmcChange, ChangeNote, Cleanup, FirmwareUpdate, is_bios_password,
 };
+pub use bmc_login::{KeptPassword, LoginOutcome, RefusedLogins};
 pub use claim::{
     ClaimCreation, ClaimExpiry, Handover, MachineClaim, PoolExit, PoolPhase, Pooled,
     UnerasedMachine,
@@ -68,6 +71,7 @@ pub use power::{
     Batch, BmcCause, BmcIdentity, BmcProblem, Power, PowerAction, PowerOrder, PowerPhase,
     PowerState, PowerStep, Reading, Turn,
 };
+pub use raid::{DriveMedia, RAID_PARAM, RaidChange, RaidDrives, RaidVolume};
 pub use sealed::{Sealed, SealedKey};
 pub use timeline::{BootStep, ExternalLease, FACTS_MAX, Fact, Seen, Step, Timeline, UnderWay};
 pub use token::{ProviderKeys, Session, Token};

@@ -2,6 +2,7 @@
 
 pub mod consoles;
 pub mod drivers;
+pub mod login;
 pub mod power;
 mod problem;
 pub mod readings;

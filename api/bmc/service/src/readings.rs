@@ -1,20 +1,20 @@
 //! How this node reaches the BMC of a machine.
 
 pub mod hardware;
+pub mod unstored;
 
 use std::collections::HashMap;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-use muster_bmc::order::{Controller as _, Ending};
-use muster_bmc::{Session, Shortcuts, Target};
+use muster_bmc::order::{Controller as _, Ending, Status};
+use muster_bmc::{Session, Shortcuts};
 use muster_raft::Cluster;
-use muster_site::prepare::open_secret;
-use muster_storage::State;
+use muster_storage::Timestamp;
 use muster_storage::command::PowerCommand;
 use muster_storage::model::{
-    Bmc, BmcCause, BmcIdentity, BmcProblem, ClientKey, HealthReading, LeaseState, Mac, Machine,
-    Object, Reading,
+    Bmc, BmcCause, BmcIdentity, BmcProblem, HealthReading, HealthReport, LoginOutcome, Machine,
+    Reading,
 };
 use parking_lot::Mutex;
 use serde_json::{Value, json};
@@ -22,6 +22,7 @@ use tokio::time::{Instant, timeout_at};
 use uuid::Uuid;
 
 use crate::drivers;
+use crate::login::{self, NoLogin};
 pub(crate) use crate::problem::failed;
 
 /// How long a reading may take.
@@ -33,6 +34,7 @@ pub struct BmcReader {
     readings: Turns,
     /// Logs and inventories take long, so readings of the state do not wait for them.
     long_readings: Turns,
+    unstored_refusals: unstored::Refusals,
 }
 
 type Turns = Mutex<HashMap<Uuid, Weak<ReadingTurn>>>;
@@ -40,42 +42,68 @@ type Turns = Mutex<HashMap<Uuid, Weak<ReadingTurn>>>;
 /// It tells the readings that wait for it of a login that was just refused. More tries could lock the user out.
 type ReadingTurn = tokio::sync::Mutex<Option<(Bmc, BmcProblem)>>;
 
-/// The target for the stored BMC of a machine.
-pub fn target(cluster: &Cluster, machine: &Machine) -> Result<Target, BmcProblem> {
-    let bmc = machine
-        .bmc
-        .as_ref()
-        .ok_or_else(|| failed("the machine has no BMC".to_owned()))?;
-    if bmc.driver.is_some() {
-        return Err(failed(Bmc::ONLY_POWER));
+/// What a node has learned of a BMC.
+#[derive(Default)]
+pub(crate) struct Findings {
+    /// Its status, and when it had that.
+    status: Option<(Status, Timestamp)>,
+    problem: Option<BmcProblem>,
+    login: Option<Box<LoginOutcome>>,
+    health: Option<HealthReport>,
+}
+
+impl Findings {
+    /// Those of a power action or a clean-up.
+    pub(crate) fn of_ending(
+        cluster: &Cluster,
+        ending: &Ending,
+        login: Option<Box<LoginOutcome>>,
+    ) -> Self {
+        Self {
+            status: ending.status.clone().map(|status| (status, cluster.now())),
+            problem: ending.problem.clone(),
+            login,
+            health: None,
+        }
     }
-    let password =
-        open_secret(cluster, &Object::Machine(machine.clone())).map_err(|it| failed(it.detail))?;
-    let mut target = target_with(cluster, bmc, password)?;
-    target.recall(&cluster.read(|state| state.power_or_blank(machine.uuid)));
-    cluster.read(|state| target.set_site_quirks(&state.settings().bmc_quirks));
-    Ok(target)
-}
 
-/// What a power action or a clean-up has learned of a BMC.
-pub(crate) fn of_ending(cluster: &Cluster, machine: &Machine, ending: &Ending) -> Option<Reading> {
-    let (bmc, status) = (machine.bmc.as_ref()?, ending.status.as_ref());
-    (status.is_some() || ending.problem.is_some()).then(|| Reading {
-        machine: machine.uuid,
-        address: bmc.address.clone(),
-        state: status.map(|status| (status.state, cluster.now())),
-        identity: status
-            .map(|status| identity_to_report(cluster, machine.uuid, &status.identity))
-            .unwrap_or_default(),
-        problem: ending.problem.clone(),
-    })
-}
+    /// Only what became of the logins of a session.
+    pub(crate) fn of_logins(cluster: &Cluster, session: &Session) -> Self {
+        Self {
+            login: login::outcome(cluster, session),
+            ..Self::default()
+        }
+    }
 
-/// The target for a BMC that may not be stored yet.
-pub fn target_with(cluster: &Cluster, bmc: &Bmc, password: String) -> Result<Target, BmcProblem> {
-    Target::new(bmc, password, |mac| {
-        cluster.read(|state| leased(state, mac))
-    })
+    fn failed(problem: BmcProblem) -> Self {
+        Self {
+            problem: Some(problem),
+            ..Self::default()
+        }
+    }
+
+    /// Findings without a status or a problem leave the stored problem as it is.
+    pub(crate) fn reading(self, cluster: &Cluster, machine: &Machine) -> Reading {
+        let stored = || cluster.read(|state| state.power(machine.uuid)?.problem.clone());
+        let status = self.status.as_ref();
+        Reading {
+            machine: machine.uuid,
+            address: machine
+                .bmc
+                .as_ref()
+                .map(|bmc| bmc.address.clone())
+                .unwrap_or_default(),
+            state: status.map(|(status, at)| (status.state, *at)),
+            identity: status
+                .map(|(status, _)| identity_to_report(cluster, machine.uuid, &status.identity))
+                .unwrap_or_default(),
+            problem: match self.problem {
+                None if status.is_none() && machine.driver().is_none() => stored(),
+                problem => problem,
+            },
+            login: self.login,
+        }
+    }
 }
 
 /// A BMC as a merge patch. Without a password, the stored one stays.
@@ -85,22 +113,6 @@ pub fn patch(bmc: &Bmc, password: Option<&str>) -> Value {
         json_patch::merge(&mut fields, &json!({"password": password}));
     }
     fields
-}
-
-/// Most BMCs send a client identifier, which is their MAC after the type of Ethernet (RFC 2132 §9.14).
-fn leased(state: &State, mac: Mac) -> Option<std::net::Ipv4Addr> {
-    let keys = [
-        ClientKey::Mac(mac),
-        ClientKey::Id(muster_storage::model::Octets([&[1], &mac.0[..]].concat())),
-    ];
-    let leases = keys.iter().flat_map(|key| state.leases_of(key));
-    let bound = leases
-        .filter(|it| it.object.state == LeaseState::Bound)
-        .max_by_key(|it| it.updated_at);
-    // Others send an identifier of their own. Only a reservation finds those without a search through all leases.
-    bound
-        .map(|it| it.object.address)
-        .or_else(|| state.reserved_for_mac(mac))
 }
 
 impl BmcReader {
@@ -121,63 +133,12 @@ impl BmcReader {
         machine: &Machine,
         shortcuts: &mut Option<Shortcuts>,
     ) -> (Reading, HealthReading) {
-        let turn = Self::turn_of(&self.readings, machine.uuid);
-        let mut report = None;
-        let end = Instant::now() + READ;
-        let late = || BmcProblem {
-            cause: BmcCause::Unreachable,
-            detail: format!("the BMC did not answer within {} s", READ.as_secs()),
-        };
-        let asked = async {
-            let mut refused = timeout_at(end, turn.lock()).await.map_err(|_| late())?;
-            if let Some((bmc, problem)) = &*refused
-                && machine.bmc.as_deref() == Some(bmc)
-            {
-                return Err(problem.clone());
-            }
-            let at = cluster.now();
-            if machine.driver().is_some() {
-                let status = timeout_at(end, Box::pin(drivers::status(cluster, machine))).await;
-                return Ok(status.map_err(|_| late())??.map(|status| (status, at)));
-            }
-            let mut target = target(cluster, machine)?.for_poll();
-            target.take_shortcuts(shortcuts.take().unwrap_or_default());
-            let mut session = Session::new(target);
-            let status = timeout_at(end, session.status()).await;
-            let status = status.unwrap_or_else(|_| Err(late()));
-            if let Ok(status) = &status
-                && check_identity(cluster, machine.uuid, &status.identity).is_ok()
-            {
-                report = timeout_at(end, session.health()).await.ok().flatten();
-            }
-            *shortcuts = status.is_ok().then(|| session.shortcuts());
-            let refusal = status
-                .clone()
-                .err()
-                .filter(|it| it.cause == BmcCause::Login);
-            *refused = machine.bmc.as_deref().cloned().zip(refusal);
-            // Also after a time-out, because BMCs have few sessions.
-            session.close().await;
-            status.map(|status| Some((status, at)))
-        };
-        let (found, problem) = match asked.await {
-            Ok(found) => (found, None),
-            Err(problem) => (None, Some(problem)),
-        };
-        let reading = Reading {
-            machine: machine.uuid,
-            address: machine
-                .bmc
-                .as_ref()
-                .map(|it| it.address.clone())
-                .unwrap_or_default(),
-            state: found.as_ref().map(|(status, at)| (status.state, *at)),
-            identity: found
-                .as_ref()
-                .map(|(status, _)| identity_to_report(cluster, machine.uuid, &status.identity))
-                .unwrap_or_default(),
-            problem,
-        };
+        let mut findings = self
+            .ask(cluster, machine, shortcuts)
+            .await
+            .unwrap_or_else(Findings::failed);
+        let report = findings.health.take();
+        let reading = findings.reading(cluster, machine);
         let health = HealthReading {
             machine: machine.uuid,
             address: reading.address.clone(),
@@ -185,6 +146,51 @@ impl BmcReader {
             firmware: None,
         };
         (reading, health)
+    }
+
+    async fn ask(
+        &self,
+        cluster: &Cluster,
+        machine: &Machine,
+        shortcuts: &mut Option<Shortcuts>,
+    ) -> Result<Findings, BmcProblem> {
+        let (turn, end) = (
+            Self::turn_of(&self.readings, machine.uuid),
+            Instant::now() + READ,
+        );
+        let mut refused = timeout_at(end, turn.lock()).await.map_err(|_| late())?;
+        if let Some((bmc, problem)) = &*refused
+            && machine.bmc.as_deref() == Some(bmc)
+        {
+            return Err(problem.clone());
+        }
+        if machine.driver().is_some() {
+            let at = cluster.now();
+            let status = timeout_at(end, Box::pin(drivers::status(cluster, machine))).await;
+            return Ok(Findings {
+                status: status.map_err(|_| late())??.map(|status| (status, at)),
+                ..Findings::default()
+            });
+        }
+        let mut target = match login::for_reading(cluster, machine).await {
+            // A person who asks gets the stored state, and the action tells how it goes on.
+            Err(NoLogin::NotYet(_)) if has_open_order(cluster, machine.uuid) => {
+                return Ok(Findings::default());
+            }
+            target => target?.for_poll(),
+        };
+        target.take_shortcuts(shortcuts.take().unwrap_or_default());
+        let mut session = Session::new(target);
+        let findings = read_session(cluster, machine, &mut session, end).await;
+        *shortcuts = findings.status.is_some().then(|| session.shortcuts());
+        let refusal = findings
+            .problem
+            .clone()
+            .filter(|problem| problem.cause == BmcCause::Login);
+        *refused = machine.bmc.as_deref().cloned().zip(refusal);
+        // Also after a time-out, because BMCs have few sessions.
+        session.close().await;
+        Ok(findings)
     }
 
     fn turn_of(turns: &Turns, machine: Uuid) -> Arc<ReadingTurn> {
@@ -196,6 +202,70 @@ impl BmcReader {
             .unwrap_or_default();
         turns.insert(machine, Arc::downgrade(&turn));
         turn
+    }
+}
+
+fn late() -> BmcProblem {
+    BmcProblem {
+        cause: BmcCause::Unreachable,
+        detail: format!("the BMC did not answer within {} s", READ.as_secs()),
+    }
+}
+
+fn has_open_order(cluster: &Cluster, machine: Uuid) -> bool {
+    cluster.read(|state| {
+        state
+            .power(machine)
+            .is_some_and(|power| power.open_order().is_some())
+    })
+}
+
+async fn read_session(
+    cluster: &Cluster,
+    machine: &Machine,
+    session: &mut Session,
+    end: Instant,
+) -> Findings {
+    let (at, mut findings) = (cluster.now(), Findings::default());
+    match timeout_at(end, session.status())
+        .await
+        .unwrap_or_else(|_| Err(late()))
+    {
+        Ok(status) => findings.status = Some((status, at)),
+        Err(problem) => findings.problem = Some(problem),
+    }
+    findings.login = login::outcome(cluster, session);
+    if let Some((status, _)) = &findings.status
+        && check_identity(cluster, machine.uuid, &status.identity).is_ok()
+    {
+        findings.health = timeout_at(end, session.health()).await.ok().flatten();
+        // A machine that somebody starts by hand is left to discovery and its rules.
+        if cluster.read(|state| {
+            state
+                .power(machine.uuid)
+                .is_some_and(|power| power.order.is_some())
+        }) {
+            let _ = timeout_at(end, learn_macs(cluster, machine, session)).await;
+        }
+    }
+    findings
+}
+
+/// Gives a machine without a MAC those that its BMC lists. The session has read the status of the right BMC.
+pub(crate) async fn learn_macs(cluster: &Cluster, machine: &Machine, session: &mut Session) {
+    if machine.macs.is_empty()
+        && let Some(bmc) = &machine.bmc
+        && let Some(macs) = Box::pin(session.macs_after_post()).await
+        // Each poll would propose a MAC of another machine again.
+        && cluster.read(|state| macs.iter().all(|mac| state.machine_with_mac(*mac).is_none()))
+    {
+        let (machine, address) = (machine.uuid, bmc.address.clone());
+        let command = PowerCommand::SawMacs {
+            machine,
+            address,
+            macs,
+        };
+        propose(cluster, command).await;
     }
 }
 

@@ -60,7 +60,7 @@ impl From<BmcProblem> for Refusal {
 
 impl Session {
     pub async fn open(target: &Target) -> Result<Self, BmcProblem> {
-        if target.user.len() > 16 || target.password.len() > 20 {
+        if target.user.len() > 16 || target.credentials().1.len() > 20 {
             return Err(problem(
                 BmcCause::Login,
                 "IPMI takes at most 16 bytes as user and 20 as password; use Redfish",
@@ -201,7 +201,10 @@ async fn log_in(
     privilege: u8,
 ) -> Result<([u8; 16], Keys, [u8; 4]), Refusal> {
     let own_id = rand::random_range(1..=u32::MAX).to_le_bytes();
-    let (password, own_random) = (target.password.as_bytes(), rand::random::<[u8; 16]>());
+    let (password, own_random) = (
+        target.credentials().1.as_bytes(),
+        rand::random::<[u8; 16]>(),
+    );
     let short = || {
         Refusal::Other(problem(
             BmcCause::Answer,

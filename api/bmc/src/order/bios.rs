@@ -9,7 +9,8 @@ use tokio::time::{Instant, sleep};
 
 use super::tasks::may_pass;
 use super::{
-    Bios, BootStage, Configurable, Fence, Notes, Patience, Setting, Stop, TaskState, Work, failed,
+    Bios, BootStage, Configurable, Fence, LATE, Notes, Patience, Setting, Stop, TaskState, Work,
+    failed,
 };
 
 /// How often a task is read that is not yet ready for the restart. Many never say that they are.
@@ -70,6 +71,8 @@ struct Readback {
     /// Since when the new values have shown outside a POST.
     applied_at: Option<Instant>,
     refused_at: Option<Instant>,
+    /// Since when the task has been completed while values are missing.
+    completed_at: Option<Instant>,
 }
 
 impl Readback {
@@ -120,7 +123,7 @@ impl<C: Configurable, F: Fence> Work<'_, C, F> {
     }
 
     /// Deletes the task if it waits for a restart. It is an error if it runs, or is about to.
-    async fn delete_waiting_task(&mut self) -> Result<(), Stop> {
+    pub(super) async fn delete_waiting_task(&mut self) -> Result<(), Stop> {
         let state = self.await_staged().await?;
         match (state, self.task.take()) {
             (TaskState::Staged | TaskState::NeedsReset, Some(path)) if !self.is_in_post() => self
@@ -139,6 +142,26 @@ impl<C: Configurable, F: Fence> Work<'_, C, F> {
         let mut pending = self.pending().await?;
         pending.retain(|name, value| values.get(name) == Some(&*value));
         Ok(pending)
+    }
+
+    /// Waits for values that were sent without an answer. False if none of them becomes pending.
+    pub(super) async fn await_late_bios(&mut self, values: &BiosSettings) -> Result<bool, Stop> {
+        let end = Instant::now() + LATE;
+        loop {
+            self.look().await?;
+            // A BMC that still works on the change may not answer this.
+            if self
+                .pending_among(values)
+                .await
+                .is_ok_and(|pending| !pending.is_empty())
+            {
+                return Ok(true);
+            }
+            if Instant::now() >= end {
+                return Ok(false);
+            }
+            sleep(Patience::USUAL.look).await;
+        }
     }
 
     /// Withdraws these values where they are pending. What others have set stays.
@@ -182,7 +205,7 @@ impl<C: Configurable, F: Notes> Work<'_, C, F> {
         }
         // A job that the BMC has not scheduled yet would miss the restart.
         match self.await_staged().await {
-            Ok(TaskState::Failed(why)) => return Err(failed(why)),
+            Ok(TaskState::Failed(why) | TaskState::Abandoned(why)) => return Err(failed(why)),
             Ok(TaskState::Running) if last < Some(PowerStep::Shutdown) && self.is_in_post() => {
                 return Err(job_may_run());
             }
@@ -222,6 +245,10 @@ impl<C: Configurable, F: Notes> Work<'_, C, F> {
             .check_bios(&changes)
             .await
             .map_err(unusable)?;
+        if self.is_resumed && pending.is_empty() {
+            // The request of the former leader may still be on its way through the BMC.
+            self.await_late_bios(&changes).await?;
+        }
         if !pending.is_empty() && pending != changes && !has_foreign {
             // The job of an earlier request would block this one.
             self.task = self.controller.open_bios_job().await.map_err(unusable)?;
@@ -273,13 +300,30 @@ impl<C: Configurable, F: Notes> Work<'_, C, F> {
                 ));
             }
             TaskState::Completed => true,
-            TaskState::NeedsReset | TaskState::NeedsOtherReset(_) | TaskState::Unknown => false,
+            TaskState::NeedsReset
+            | TaskState::NeedsOtherReset(_)
+            | TaskState::Abandoned(_)
+            | TaskState::Unknown => false,
         };
         let bios = self.controller.bios().await?;
         let missing = differing(wanted, &bios.present);
         if !missing.is_empty() {
             let stage = self.controller.boot_progress().stage;
-            return readback.why_missing(&missing, &bios, stage).map(Some);
+            let why = readback.why_missing(&missing, &bios, stage)?;
+            let is_over = has_completed && stage != BootStage::Post;
+            readback.completed_at = readback
+                .completed_at
+                .or(Some(Instant::now()))
+                .filter(|_| is_over);
+            return match readback
+                .completed_at
+                .is_some_and(|at| at.elapsed() >= Patience::USUAL.quiet)
+            {
+                true => Err(failed(format!(
+                    "{why}, although its job is completed; {SEE_DIFF}"
+                ))),
+                false => Ok(Some(why)),
+            };
         }
         let has_ended = has_completed || self.has_left_post(&mut readback.applied_at);
         Ok((!has_ended).then(|| "the BIOS may still be applying the settings".to_owned()))

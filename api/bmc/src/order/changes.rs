@@ -5,8 +5,8 @@ use muster_model::{BiosSettings, BmcChange, BmcProblem, Power, PowerOrder, Power
 use serde_json::Value;
 
 use super::{
-    Ending, Fence, Firmware, Flasher, NotSet, Notes, Patience, Pauses, Stop, Turns, Work, failed,
-    update_firmware,
+    Ending, Fence, Firmware, Flasher, NotSet, Notes, Patience, Pauses, Stop, Turns, Volumes, Work,
+    failed, update_firmware,
 };
 use crate::Source;
 
@@ -68,7 +68,7 @@ pub(crate) trait Configurable: Flasher {
 
 /// As [`super::carry_out`], for an order with a change, or an eject.
 pub(crate) async fn configure(
-    controller: &mut impl Configurable,
+    controller: &mut impl Volumes,
     fence: &mut impl Notes,
     (power, order): (&Power, &PowerOrder),
     firmware: Firmware,
@@ -88,6 +88,10 @@ pub(crate) async fn configure(
         }
         Some(BmcChange::Bios(wanted)) => work.apply_bios(order.step, wanted).await,
         Some(BmcChange::VirtualMedia) => work.boot_iso(order.step, &source.url, firmware).await,
+        Some(BmcChange::Raid(change)) => work.apply_raid(order, change).await,
+        Some(BmcChange::NewPassword | BmcChange::OwnPassword) => {
+            Err(failed("no new password was generated"))
+        }
         None => work.eject(&source.url).await,
     };
     work.ending(result)
@@ -120,6 +124,14 @@ impl<C: Configurable, F: Fence> Work<'_, C, F> {
                 Err(NotSet::NoTurn(why)) => return Err(self.without_turn(why)),
                 Err(NotSet::Failed(why)) => return Err(failed(why)),
                 Err(NotSet::NotYet(why)) => why,
+                Err(NotSet::Unanswered(why)) => {
+                    if let Setting::Bios(values) = setting
+                        && self.await_late_bios(values).await?
+                    {
+                        return Ok(self.controller.open_bios_job().await.unwrap_or_default());
+                    }
+                    why
+                }
             };
             if !self.pause(&why, &mut pauses).await? {
                 return Err(failed(why));

@@ -81,13 +81,15 @@ pub enum Unsent {
     Silent(String),
 }
 
-/// Why the next boot is not known to be set.
+/// Why a change is not known to be made.
 #[derive(Debug)]
 pub enum NotSet {
     /// This node did not get the turn.
     NoTurn(NoTurn),
     /// For a reason that passes.
     NotYet(String),
+    /// It was sent, and may still take effect.
+    Unanswered(String),
     /// The controller has refused it, or has not kept it.
     Failed(String),
 }
@@ -102,7 +104,8 @@ impl From<Unsent> for NotSet {
     fn from(unsent: Unsent) -> Self {
         match unsent {
             Unsent::Late => Self::NoTurn(NoTurn::NotNow),
-            Unsent::TurnedAway(why) | Unsent::Busy(why) | Unsent::Silent(why) => Self::NotYet(why),
+            Unsent::TurnedAway(why) | Unsent::Busy(why) => Self::NotYet(why),
+            Unsent::Silent(why) => Self::Unanswered(why),
             Unsent::Refused(problem) => Self::Failed(problem.detail),
             Unsent::Error(why) => Self::Failed(why),
         }
@@ -173,7 +176,7 @@ pub trait Notes: Fence {
 pub enum NoTurn {
     /// The order is still open, for this node or another.
     NotNow,
-    /// No node gets it, because the controller is that of another machine.
+    /// No node gets it, for example because the controller is that of another machine.
     Never(String),
 }
 

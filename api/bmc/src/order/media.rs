@@ -44,7 +44,7 @@ impl<C: Configurable, F: Fence> Work<'_, C, F> {
             Err(NotSet::Failed(why)) if !self.is_in_post() => {
                 Err(failed(format!("{why}; the machine was not powered off")))
             }
-            Err(NotSet::Failed(_) | NotSet::NotYet(_)) => Ok(false),
+            Err(NotSet::Failed(_) | NotSet::NotYet(_) | NotSet::Unanswered(_)) => Ok(false),
         }
     }
 

@@ -163,10 +163,11 @@ impl<'a> Progress<'a> {
         if is_due && self.guard.allows(task, self.patience.quiet) {
             return Verdict::Restart;
         }
-        let said = match version {
+        let said = match (task, version) {
             _ if awaits_restart => "the BMC's task waits".to_owned(),
-            Some(version) => format!("the version is {version}, and not {}", self.wanted),
-            None => format!("the version is unknown, and not {}", self.wanted),
+            (TaskState::Abandoned(why), _) => format!("the BMC has given up its task: {why}"),
+            (_, Some(version)) => format!("the version is {version}, and not {}", self.wanted),
+            (_, None) => format!("the version is unknown, and not {}", self.wanted),
         };
         Verdict::Waiting(said + if is_due { NOT_RESTARTED } else { "" })
     }

@@ -5,7 +5,7 @@ use std::time::Duration;
 use muster_model::{BmcCause, BmcProblem, ChangeNote};
 use tokio::time::sleep;
 
-use super::{Fence, Flasher, Notes, Stop, Work};
+use super::{Fence, Flasher, NoTurn, Notes, Stop, Work, failed};
 
 /// How often a note is proposed, and the pause after each try. Together they outlast an election.
 const NOTES: (u32, Duration) = (10, Duration::from_secs(1));
@@ -25,6 +25,9 @@ pub enum TaskState {
     Completed,
     /// It has ended with this message.
     Failed(String),
+    /// The BMC has stopped following it, with this message. Its work may go on: bmcweb cancels a task after five
+    /// minutes without progress.
+    Abandoned(String),
     /// The BMC has no such task. Many forget their tasks when they restart.
     Unknown,
 }
@@ -48,10 +51,11 @@ impl<C: Flasher, F: Fence> Work<'_, C, F> {
 impl<C: Flasher, F: Notes> Work<'_, C, F> {
     pub(super) async fn note(&mut self, note: ChangeNote) -> Result<(), Stop> {
         for _ in 0..NOTES.0 {
-            if self.fence.note(note.clone()).await.is_ok() {
-                return Ok(());
+            match self.fence.note(note.clone()).await {
+                Ok(()) => return Ok(()),
+                Err(NoTurn::Never(why)) => return Err(failed(why)),
+                Err(NoTurn::NotNow) => sleep(NOTES.1).await,
             }
-            sleep(NOTES.1).await;
         }
         Err(Stop::Lost)
     }

@@ -13,7 +13,7 @@ use crate::order::{Bios, Fence, NotSet, TaskState, Turns};
 
 const SETTINGS: &str = "@Redfish.Settings";
 
-/// How many of the newest jobs are searched for one of the BIOS.
+/// How many of the newest jobs are searched for an open one.
 const JOBS_MAX: usize = 32;
 
 fn settings_in(resource: &Value) -> Option<BiosSettings> {
@@ -121,7 +121,7 @@ impl Redfish {
         match self.patch_bios(&bios, &body, turns).await {
             Ok(answer) => Ok(task_of(&answer)),
             // An earlier try has arrived, and its job blocks this one.
-            Err(NotSet::Failed(_) | NotSet::NotYet(_)) if was_pending => {
+            Err(NotSet::Failed(_) | NotSet::NotYet(_) | NotSet::Unanswered(_)) if was_pending => {
                 Ok(self.find_bios_job().await.unwrap_or_default())
             }
             Err(other) => Err(other),
@@ -139,13 +139,37 @@ impl Redfish {
         self.patch_bios(&bios, &body, turns).await.map(drop)
     }
 
+    /// Refuses settings that the BIOS takes and never shows, because each apply would restart the machine for them.
+    pub(super) async fn check_readable(
+        &mut self,
+        changes: &BiosSettings,
+    ) -> Result<(), BmcProblem> {
+        for (start, instead) in self.quirks().await?.write_only_settings {
+            if let Some(name) = changes.keys().find(|name| name.starts_with(&start)) {
+                return Err(unsupported(format!(
+                    "the BIOS never shows the value of `{name}`, so Muster cannot tell when it is applied; use `{instead}` instead"
+                )));
+            }
+        }
+        Ok(())
+    }
+
     pub(super) async fn find_bios_job(&mut self) -> Result<Option<String>, BmcProblem> {
+        let words = self.quirks().await?.bios_job;
+        self.find_open_job(&words).await
+    }
+
+    /// The path of a job that has not ended, and has one of these words in its name.
+    pub(super) async fn find_open_job(
+        &mut self,
+        words: &[String],
+    ) -> Result<Option<String>, BmcProblem> {
         let quirks = self.quirks().await?;
         let mut paths = self.client.members(quirks.jobs).await?;
         paths.sort();
         for mut path in paths.into_iter().rev().take(JOBS_MAX) {
             let job = self.client.optional(Some(path.clone())).await?;
-            if has_any(&job["Name"], &quirks.bios_job)
+            if has_any(&job["Name"], words)
                 && matches!(
                     self.read_task(&mut path).await?,
                     TaskState::Staged | TaskState::Running

@@ -15,9 +15,10 @@ const MODE: &str = "BootSourceOverrideMode";
 fn wishes(quirks: &Quirks, present: &Value, target: &str, firmware: Firmware) -> Vec<Value> {
     let has = present[MODE].as_str();
     let modes = match (quirks.boot_mode, firmware) {
+        (Some(BootMode::Omit), _) if has.is_some() => vec![None, has],
         (Some(BootMode::Omit), _) => vec![None],
-        (Some(BootMode::Firmware), Firmware::Bios) => vec![Some("Legacy")],
-        (Some(BootMode::Firmware), _) => vec![Some("UEFI")],
+        (Some(BootMode::Firmware), Firmware::Bios) => vec![Some("Legacy"), None],
+        (Some(BootMode::Firmware), _) => vec![Some("UEFI"), None],
         (None, _) if present.get(MODE).is_none() => vec![None],
         // This is the mode of the override. Many controllers have `Legacy` there, whatever the machine boots with.
         (None, Firmware::Uefi) if has == Some("Legacy") => vec![Some("UEFI")],

@@ -1,15 +1,23 @@
 //! Says for each feature whether a Redfish service offers it. It asks the functions that the actions themselves use.
 
-use muster_model::{BmcProblem, FirmwareInventory, PowerStep};
+use muster_model::listing::some_of;
+use muster_model::{BIOS_PARAM, BmcProblem, FirmwareInventory, PowerStep, printable};
+use regex::Regex;
 use tokio::time::{Instant, timeout_at};
 
 use super::actions::{Action, PROTOCOLS};
 use super::boot::TARGETS;
 use super::update::Way;
-use super::{RESET, Redfish, items, linked, lists, locator, media, unsupported};
+use super::{RESET, Redfish, items, linked, links, lists, locator, media, unsupported};
 use crate::check::{Feature, Support, TOO_SLOW};
 
 const NEEDS_HTTPS: &str = "only by HTTPS, so `bmc_base_url` must name a proxy with TLS";
+
+/// How many boot options are searched for one of the network.
+const BOOT_OPTIONS_MAX: usize = 32;
+
+/// Lower-case words by which vendors name a boot from the network.
+const NETWORK_WORDS: [&str; 5] = ["pxe", "network", "nic", "ipv4", "ipv6"];
 
 /// An error means no, unless the BMC is away.
 type Checked = Result<(Support, String), BmcProblem>;
@@ -37,7 +45,7 @@ impl Redfish {
         match feature {
             Feature::Power => self.offers_steps(&[PowerStep::On, PowerStep::Off]).await,
             Feature::Shutdown => self.offers_steps(&[PowerStep::Shutdown]).await,
-            Feature::Netboot => self.offers_boot("Pxe").await,
+            Feature::Netboot => self.offers_netboot().await,
             Feature::Health => self.offers_health().await,
             Feature::Events => self.offers_events().await,
             Feature::Locator => self.offers_locator().await,
@@ -66,6 +74,54 @@ impl Redfish {
             Some(why) => unknown(format!("{why}; that may change with the power state")),
             None => yes(format!("by {}", words.join(" and "))),
         }
+    }
+
+    /// A BMC takes the override also while the firmware has no PXE device.
+    async fn offers_netboot(&mut self) -> Checked {
+        let by_override = self.offers_boot("Pxe").await?;
+        let disabled = self.disabled_pxe_settings().await?;
+        if !disabled.is_empty() {
+            let names = some_of(&disabled, 3);
+            return Err(unsupported(format!(
+                "PXE is off in the BIOS; enable one of {names} by the param `{BIOS_PARAM}`"
+            )));
+        }
+        let list = self
+            .client
+            .optional(linked(&self.system["Boot"]["BootOptions"]))
+            .await?;
+        let options = links(&list["Members"]);
+        if options.is_empty() || options.len() > BOOT_OPTIONS_MAX {
+            return Ok(by_override);
+        }
+        for path in options {
+            let option = self.client.optional(Some(path)).await?;
+            let name = format!("{} {}", option["DisplayName"], option["Alias"]).to_lowercase();
+            if !name.contains("http") && NETWORK_WORDS.iter().any(|word| name.contains(word)) {
+                return Ok(by_override);
+            }
+        }
+        unknown(
+            "the BMC takes the boot target Pxe, but none of its boot options is PXE; enable PXE for a NIC in the BIOS",
+        )
+    }
+
+    /// The BIOS settings for PXE, if all of them are disabled.
+    async fn disabled_pxe_settings(&mut self) -> Result<Vec<String>, BmcProblem> {
+        let Some(Ok(pattern)) = self.known_quirks().pxe_settings.as_deref().map(Regex::new) else {
+            return Ok(Vec::new());
+        };
+        let bios = self.client.optional(linked(&self.system["Bios"])).await?;
+        let settings = bios["Attributes"].as_object().into_iter().flatten();
+        let mut of_pxe = Vec::from_iter(settings.filter(|(name, _)| pattern.is_match(name)));
+        if of_pxe.iter().any(|(_, value)| *value != "Disabled") {
+            return Ok(Vec::new());
+        }
+        of_pxe.sort_by_key(|(name, _)| (name.len(), *name));
+        Ok(of_pxe
+            .into_iter()
+            .map(|(name, _)| printable(name))
+            .collect())
     }
 
     async fn offers_boot(&mut self, target: &str) -> Checked {

@@ -29,9 +29,6 @@ const REQUESTS_MAX: u32 = 8;
 /// How often a read is repeated after an error of the controller, and the longest wait for that. Orders wait longer.
 const REPEATS: (u64, Duration) = (3, Duration::from_secs(5));
 
-/// The most refused logins in a row. Many controllers lock a user out at the third.
-const REFUSALS_MAX: u8 = 2;
-
 /// The most sessions for one order or one reading. Controllers have few.
 const SESSIONS_MAX: usize = 4;
 
@@ -45,7 +42,7 @@ pub struct Client {
     pub target: Target,
     /// See [`crate::order::Controller::busy_for`].
     pub busy_for: Option<Duration>,
-    /// Those of the next connection.
+    /// Those of the next request.
     pub timeouts: Timeouts,
     /// During a check: what has been read. Nothing is read twice then.
     pub recording: Option<Recording>,
@@ -57,8 +54,10 @@ pub struct Client {
     sessions: Vec<String>,
     /// Whether a request that needs a login has succeeded.
     was_let_in: bool,
-    /// How many logins were refused since.
-    refusals: u8,
+    /// Whether the password in use was refused since.
+    is_refused: bool,
+    /// The answer with which the BMC has demanded a new password.
+    pub password_demand: Option<Value>,
     /// Whether the last refusal has asked for a Basic login. Then a session would only be one more wrong password.
     offers_basic: bool,
     /// Where changes were redirected to.
@@ -124,9 +123,12 @@ pub fn next_page(page: &Value) -> Option<String> {
     next.or(page["@odata.nextLink"].as_str()).and_then(path_of)
 }
 
-/// New BMCs allow nothing until the factory password is changed.
+/// New BMCs allow nothing until the factory password is changed. An iDRAC has a message of its own for that.
 fn wants_new_password(answer: &Answer) -> bool {
-    answer.body.to_string().contains("PasswordChangeRequired")
+    answer.status.is_client_error() && {
+        let text = answer.body.to_string();
+        text.contains("PasswordChangeRequired") || text.contains(".SWC1908")
+    }
 }
 
 impl Client {
@@ -140,7 +142,8 @@ impl Client {
             token: None,
             sessions: Vec::new(),
             was_let_in: false,
-            refusals: 0,
+            is_refused: false,
+            password_demand: None,
             offers_basic: false,
             moves: BTreeMap::new(),
         }
@@ -193,7 +196,8 @@ impl Client {
         }
         let request = request.body(body).map_err(nonsense)?;
         self.busy_for = None;
-        let answer = self.connect().await?.ask(request).await;
+        let timeouts = self.timeouts;
+        let answer = self.connect().await?.ask(request, timeouts).await;
         self.link
             .take_if(|_| !answer.as_ref().is_ok_and(Answer::keeps_connection));
         self.busy_for = answer.as_ref().ok().and_then(Answer::busy_for);
@@ -217,37 +221,50 @@ impl Client {
             answer => answer?,
         };
         let needs_login = path.trim_end_matches('/') != ROOT.trim_end_matches('/');
-        if answer.status == StatusCode::UNAUTHORIZED {
+        if wants_new_password(&answer) {
+            self.note_success();
+            self.password_demand = Some(answer.body.clone());
+        } else if answer.status == StatusCode::UNAUTHORIZED {
             self.token = None;
             self.offers_basic = offers_basic(&answer);
-            self.refusals = self.refusals.saturating_add(1);
+            self.note_refusal();
         } else if answer.status.is_success() && needs_login {
             self.was_let_in = true;
-            self.refusals = 0;
+            self.note_success();
             self.target.login = Login::Worked;
         }
         Ok(answer)
+    }
+
+    fn note_success(&mut self) {
+        self.is_refused = false;
+        self.target.logins.note_success();
+    }
+
+    fn note_refusal(&mut self) {
+        self.is_refused = true;
+        self.target.logins.note_refusal();
     }
 
     fn credentials(&self) -> (&'static str, String) {
         if let Some(token) = &self.token {
             return ("x-auth-token", token.clone());
         }
-        let login = STANDARD.encode(format!("{}:{}", self.target.user, self.target.password));
+        let (user, password) = self.target.credentials();
+        let login = STANDARD.encode(format!("{user}:{password}"));
         ("authorization", format!("Basic {login}"))
     }
 
     /// Decides how the next request logs in. It is an error if another try could lock the user out.
     async fn log_in(&mut self) -> Result<(), BmcProblem> {
-        let most = match self.target.login {
-            Login::Refused => 1,
-            Login::Untried | Login::Worked => REFUSALS_MAX,
-        };
         while self.token.is_none() {
-            if self.refusals >= most {
+            if !self.target.may_log_in() {
                 return Err(login_refused(&self.target.user));
             }
-            let may_need_session = self.refusals > 0 && !self.was_let_in && !self.offers_basic;
+            if self.is_refused && !self.was_let_in && self.target.logins.take_next() {
+                self.is_refused = false;
+            }
+            let may_need_session = self.is_refused && !self.was_let_in && !self.offers_basic;
             let wants_session = self.target.shortcuts.needs_session || may_need_session;
             if !wants_session || !self.try_session().await? {
                 return self.allow_password().await;
@@ -258,12 +275,20 @@ impl Client {
 
     /// Lets the next request try a refused login, once.
     pub fn allow_one_login(&mut self) {
-        (self.refusals, self.target.login) = (0, Login::Refused);
+        (self.is_refused, self.target.login) = (false, Login::Refused);
+        self.target.logins.forget_refusals();
+    }
+
+    /// Ends its session, so that the next request shows which password works.
+    pub async fn log_out(&mut self) {
+        self.close().await;
+        (self.token, self.link, self.password_demand) = (None, None, None);
+        (self.was_let_in, self.is_refused) = (false, false);
     }
 
     /// A password that was just refused is sent again only if it has worked before.
     async fn allow_password(&mut self) -> Result<(), BmcProblem> {
-        if self.refusals == 0 {
+        if !self.is_refused {
             return Ok(());
         }
         if self.target.login != Login::Worked {
@@ -287,7 +312,8 @@ impl Client {
         let Some(path) = named.or(usual) else {
             return Ok(false);
         };
-        let login = json!({"UserName": self.target.user, "Password": self.target.password});
+        let (user, password) = self.target.credentials();
+        let login = json!({"UserName": user, "Password": password});
         let answer = self
             .ask_anonymously(Method::POST, &path, Some(&login))
             .await?;
@@ -302,7 +328,7 @@ impl Client {
                 self.sessions
                     .extend(location.or_else(|| linked(&answer.body)));
                 self.token = Some(token.to_owned());
-                self.refusals = 0;
+                self.note_success();
                 self.target.shortcuts.needs_session = true;
             }
             // A 401 always counts as a refusal, whatever else it says.
@@ -310,14 +336,19 @@ impl Client {
                 let why = "the BMC is busy, or has no free session; try again";
                 return Err(problem(BmcCause::Answer, why));
             }
-            (400 | 401 | 403, _) => self.refusals = self.refusals.saturating_add(1),
+            // Then a Basic login may still reach the account.
+            _ if wants_new_password(&answer) => {
+                self.note_success();
+                return Ok(false);
+            }
+            (400 | 401 | 403, _) => self.note_refusal(),
             _ => return Ok(false),
         }
         Ok(true)
     }
 
     /// Sends a request without a login, and follows redirects.
-    async fn ask_anonymously(
+    pub async fn ask_anonymously(
         &mut self,
         method: Method,
         path: &str,
@@ -386,8 +417,9 @@ impl Client {
                 (200, _) => return Err(nonsense(format!("{} is no JSON", printable(&path)))),
                 (_, Some(other)) => path = other,
                 // `log_in` decides whether there is another try.
-                (401, _) if !wants_new_password(&answer) => {}
-                (401 | 403, _) => return Err(self.refusal(&answer)),
+                _ if wants_new_password(&answer) => return Err(self.refusal(&answer)),
+                (401, _) => {}
+                (403, _) => return Err(self.refusal(&answer)),
                 (404, _) if may_respell => {
                     may_respell = false;
                     path = respelled(&path);
@@ -466,7 +498,12 @@ impl Client {
     }
 
     /// Sends a change after [`Client::get_ready`]. It follows redirects while the permit holds.
-    pub async fn change(&mut self, change: &Change, permit: Permit) -> Result<Answer, Unsent> {
+    pub async fn change(
+        &mut self,
+        change: &Change,
+        permit: Permit,
+        patience: Timeouts,
+    ) -> Result<Answer, Unsent> {
         if !permit.holds() || self.link.is_none() {
             return Err(Unsent::Late);
         }
@@ -474,7 +511,9 @@ impl Client {
             let path = self.moves.get(&change.path).unwrap_or(&change.path).clone();
             let (method, if_match) = (change.method.clone(), change.if_match.clone());
             let body = Some(&change.body).filter(|body| !body.is_null());
+            self.timeouts = patience;
             let answer = self.ask(method, &path, body, if_match).await;
+            self.timeouts = Timeouts::USUAL;
             let answer = answer.map_err(|it| Unsent::Silent(it.detail))?;
             let was_not_done = match answer.status.as_u16() {
                 301 | 307 | 308 => true,
@@ -502,15 +541,15 @@ impl Client {
         upload: Upload,
         permit: Permit,
     ) -> Result<Answer, Unsent> {
-        self.timeouts = Timeouts::USUAL;
         if !permit.holds() || self.link.is_none() {
+            self.timeouts = Timeouts::USUAL;
             return Err(Unsent::Late);
         }
         let headers = vec![self.credentials(), ("content-type", upload.content_type)];
         let answer = self
             .transfer(Method::POST, path, upload.payload, headers)
             .await;
-        self.link = None;
+        (self.link, self.timeouts) = (None, Timeouts::USUAL);
         answer.map_err(|problem| Unsent::Silent(problem.detail))
     }
 
@@ -519,7 +558,7 @@ impl Client {
         match answer.status {
             _ if wants_new_password(answer) => {
                 let why = format!(
-                    "the BMC requires a new password for the user `{}`; change it in the BMC, then run {} with the new one",
+                    "the BMC requires a new password for the user `{}`; run `muster machines bmc rotate-password`, or change it in the BMC and run {} with the new one",
                     self.target.user,
                     crate::SET_COMMAND
                 );

@@ -2,9 +2,9 @@
 
 use muster_model::{BmcProblem, FirmwareInventory, FirmwareVersion};
 
-use super::Redfish;
 use super::hardware::last_segment;
 use super::quirks::Quirks;
+use super::{Redfish, linked};
 use crate::order::{Component, ComponentKind};
 
 /// The part of an id that outlasts an update, and is the same in all machines of a model.
@@ -70,6 +70,14 @@ impl Redfish {
         let by_kind = paths
             .iter()
             .find(|path| Some(kind_of(last_segment(path), "", &quirks)) == kind);
-        Ok(by_id.or(by_kind).cloned())
+        if let Some(path) = by_id {
+            return Ok(Some(path.clone()));
+        }
+        let owner = match kind {
+            Some(ComponentKind::Bios) => self.client.optional(linked(&self.system["Bios"])).await?,
+            Some(ComponentKind::Bmc) => self.manager().await?,
+            _ => return Ok(None),
+        };
+        Ok(linked(&owner["Links"]["ActiveSoftwareImage"]).or(by_kind.cloned()))
     }
 }

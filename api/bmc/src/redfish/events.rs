@@ -168,7 +168,7 @@ impl Redfish {
             Some(sensor) if message.starts_with("0x") => format!("{sensor}: {message}"),
             _ => message.to_owned(),
         };
-        let message = without_secrets(&message, std::slice::from_ref(&self.client.target.password));
+        let message = without_secrets(&message, &super::link::secrets_of(&self.client.target));
         let plain = |character: char| {
             if character.is_ascii_graphic() {
                 character

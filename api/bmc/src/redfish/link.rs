@@ -48,6 +48,12 @@ impl Timeouts {
         answer: Duration::from_secs(30),
     };
 
+    /// An iDRAC 10 answers a change of its BIOS after 70 s.
+    pub const CHANGE: Self = Self {
+        answer: Duration::from_secs(150),
+        ..Self::USUAL
+    };
+
     /// Allows for 400 MB at 3 Mbit/s, and ends before a new leader stops waiting for the update (ADR 35).
     pub const UPLOAD: Self = Self {
         stall: Duration::from_secs(60),
@@ -62,9 +68,8 @@ pub struct Link {
     sender: SendRequest<Payload>,
     task: AbortHandle,
     answer_max: usize,
-    timeouts: Timeouts,
-    /// The password, as in a Basic login and as it is. Some controllers repeat a request in their error.
-    secrets: [String; 2],
+    /// The passwords, as in a Basic login and as they are. Some controllers repeat a request in their error.
+    secrets: Vec<String>,
 }
 
 /// What a controller has answered.
@@ -118,23 +123,25 @@ impl Link {
         let task = tokio::spawn(connection).abort_handle();
         // Wait now, so that a change does not wait after its permit was checked. The first request reports a failure.
         let _ = sender.ready().await;
-        let login = STANDARD_NO_PAD.encode(format!("{}:{}", target.user, target.password));
         Ok(Self {
             certificate,
             sender,
             task,
             answer_max: target.answer_max,
-            timeouts,
-            secrets: [login, target.password.clone()],
+            secrets: secrets_of(target),
         })
     }
 
     /// Sends a request once, and reads its answer. The error says why there is none.
-    pub async fn ask(&mut self, request: Request<Payload>) -> Result<Answer, String> {
+    pub async fn ask(
+        &mut self,
+        request: Request<Payload>,
+        timeouts: Timeouts,
+    ) -> Result<Answer, String> {
         let token = request.headers().get("x-auth-token");
         let token = token.and_then(|it| it.to_str().ok()).map(str::to_owned);
         let secrets = Vec::from_iter(self.secrets.iter().cloned().chain(token));
-        let patience = self.timeouts.answer;
+        let patience = timeouts.answer;
         let asked = async {
             self.sender.ready().await?;
             let (head, body) = self.sender.send_request(request).await?.into_parts();
@@ -163,6 +170,15 @@ impl Link {
             )),
         }
     }
+}
+
+/// What no message may show.
+pub fn secrets_of(target: &Target) -> Vec<String> {
+    let forms = target.logins.all().flat_map(|password| {
+        let login = STANDARD_NO_PAD.encode(format!("{}:{}", target.user, password.text));
+        [login, password.text.clone()]
+    });
+    forms.collect()
 }
 
 impl Drop for Link {

@@ -67,16 +67,22 @@ impl Redfish {
             None => linked(&self.manager().await?["VirtualMedia"]),
         };
         let mut paths = self.client.members(list).await?;
-        if let Some(preferred) = self.quirks().await?.cd_drive {
-            paths.sort_by_key(|path| !path.contains(&preferred));
-        }
+        let preferred = self.quirks().await?.cd_drive;
+        let is_preferred = |path: &str| preferred.as_ref().is_some_and(|part| path.contains(part));
+        paths.sort_by_key(|path| !is_preferred(path));
+        // A drive without an action may take a PATCH, or may be only for the BMC's own viewer.
+        let mut without_action = None;
         for path in paths {
             let drive = self.client.get(&path).await?;
-            if takes_cd(&drive) {
+            if !takes_cd(&drive) {
+                continue;
+            }
+            if is_preferred(&path) || Action::of(&drive.answer.body, INSERT).target().is_some() {
                 return Ok(Some(drive));
             }
+            without_action.get_or_insert(drive);
         }
-        Ok(None)
+        Ok(without_action)
     }
 
     pub(super) async fn why_no_drive(&mut self) -> Result<String, BmcProblem> {

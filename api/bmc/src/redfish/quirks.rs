@@ -1,5 +1,6 @@
 //! What one vendor's controllers need, from the site's settings and from `quirks.yaml`.
 
+use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
 use serde::Deserialize;
@@ -74,6 +75,40 @@ pub struct Quirks {
     pub cd_boot: Option<CdBoot>,
     /// A JSON pointer into the manager, to a property that is `Disabled` while virtual media are turned off.
     pub media_switch: Option<String>,
+    /// Starts of the names of BIOS settings that always read as empty, each with the setting to use instead.
+    pub write_only_settings: BTreeMap<String, String>,
+    /// A regular expression for the names of the BIOS settings that are `Disabled` while PXE is off.
+    pub pxe_settings: Option<String>,
+    /// Where the system says that its POST has found all devices.
+    pub devices_found: Option<DevicesFound>,
+    /// Where a factory password is changed, if the BMC demands that and its account does not take it.
+    pub forced_password: Option<ForcedPassword>,
+    /// The request for a new volume has `Drives` outside `Links` first.
+    pub drives_outside_links: bool,
+    /// The property for the name of a new volume, if it is not `Name`.
+    pub volume_name: Option<String>,
+    /// Words in the name of a job that changes volumes.
+    pub raid_job: Vec<String>,
+}
+
+/// A vendor's property for the search for devices.
+#[derive(Clone, Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct DevicesFound {
+    /// A JSON pointer into the system.
+    pub path: String,
+    /// Its value afterwards.
+    pub value: String,
+}
+
+/// An attribute that takes the first password of a user.
+#[derive(Clone, Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct ForcedPassword {
+    pub user: String,
+    /// The path of the resource.
+    pub path: String,
+    pub attribute: String,
 }
 
 /// A vendor's property for the state of an update. Any other value than these means that it runs.
@@ -135,7 +170,7 @@ pub struct PartHealth {
     pub skip: Vec<String>,
 }
 
-/// By default, a request names UEFI if the machine is known to have it, and else repeats the mode of the controller.
+/// Which request is tried first. By default, it names UEFI if the machine is known to have it, and else repeats the mode of the controller.
 #[derive(Clone, Copy, Debug, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum BootMode {
@@ -179,15 +214,25 @@ fn check_entry(entry: &Value) -> Result<(), String> {
         &quirks.staged,
         &quirks.needs_reset,
         &quirks.bios_job,
+        &quirks.raid_job,
     ]
     .into_iter()
     .flatten();
     if words.any(|word| word.trim().is_empty()) {
         return Err("an empty word would fit every message".to_owned());
     }
-    let mut paths = [&quirks.settings, &quirks.jobs, &quirks.delete_job]
-        .into_iter()
-        .flatten();
+    if let Some(Err(error)) = quirks.pxe_settings.as_deref().map(regex::Regex::new) {
+        return Err(format!("`pxe_settings` is no regular expression: {error}"));
+    }
+    let of_password = quirks.forced_password.map(|forced| forced.path);
+    let mut paths = [
+        &quirks.settings,
+        &quirks.jobs,
+        &quirks.delete_job,
+        &of_password,
+    ]
+    .into_iter()
+    .flatten();
     match paths.find(|path| path_of(path).as_ref() != Some(*path)) {
         Some(path) => Err(format!("`{path}` must be a path that starts with /")),
         None => Ok(()),
@@ -224,6 +269,10 @@ fn vendors(root: &Value, system: &Value) -> Vec<String> {
     // OpenBMC names itself in neither resource, but this is the id of its system.
     if system["Id"] == "system" {
         vendors.push("openbmc".to_owned());
+    }
+    // An iDRAC can leave `Manufacturer` blank.
+    if system["Id"] == "System.Embedded.1" {
+        vendors.push("dell".to_owned());
     }
     vendors
 }

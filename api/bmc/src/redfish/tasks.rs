@@ -86,6 +86,8 @@ fn state_of_task(task: &Value, word: &str, quirks: &Quirks) -> TaskState {
         ("Completed", Some(other @ TaskState::NeedsOtherReset(_))) => other,
         ("Completed", _) => TaskState::Completed,
         _ if has_any(latest, &quirks.staged) => TaskState::Staged,
+        // That is how bmcweb shows a staged image.
+        ("Stopping", _) if has_id(latest, "TaskPaused") => TaskState::Staged,
         ("UserIntervention" | "Pending" | "Suspended" | "Interrupted", Some(reset)) => reset,
         _ => TaskState::Running,
     }
@@ -128,6 +130,7 @@ fn state_of(path: &str, answer: &Answer, quirks: &Quirks) -> Option<TaskState> {
         linked(body).is_some_and(|path| !path.contains("Task") && !path.contains("Job"));
     Some(match (answer.status.as_u16(), state_word(body)) {
         _ if handover(body).is_some() && body.get("JobState").is_none() => TaskState::Running,
+        (_, Some("Cancelled" | "Killed")) => TaskState::Abandoned(answer.told()),
         _ if has_failed(body) => TaskState::Failed(answer.told()),
         (_, Some(word)) => state_of_task(body, word, quirks),
         _ if is_gone(answer) => TaskState::Unknown,
@@ -232,7 +235,7 @@ impl Redfish {
             };
             match state_of(&path, &answer, &quirks) {
                 Some(TaskState::Running) => {}
-                Some(TaskState::Failed(why)) => return Some(why),
+                Some(TaskState::Failed(why) | TaskState::Abandoned(why)) => return Some(why),
                 None if matches!(answer.status.as_u16(), 400 | 409 | 500) => {
                     return Some(answer.told());
                 }

@@ -92,7 +92,7 @@ impl Redfish {
             && self.boot_progress().stage == BootStage::Unknown
     }
 
-    /// Replaces the placeholders in a list of targets. One that stands for nothing is left out.
+    /// Replaces the placeholders in a list of targets. A BIOS or manager that the BMC lacks is left out.
     async fn targets(
         &mut self,
         patterns: &Value,
@@ -103,11 +103,21 @@ impl Redfish {
             targets.extend(match pattern.as_str() {
                 Some("$bios") => linked(&self.system["Bios"]),
                 Some("$manager") => linked(&self.manager().await?),
-                Some("$component") => self.inventory_path(component).await?,
+                Some("$component") => Some(self.required_inventory_path(component).await?),
                 path => path.map(str::to_owned),
             });
         }
         Ok(targets.into())
+    }
+
+    /// An update without its target could fail in a way that leaves it in doubt.
+    async fn required_inventory_path(
+        &mut self,
+        component: &Component,
+    ) -> Result<String, BmcProblem> {
+        self.inventory_path(component).await?.ok_or_else(|| {
+            unsupported("the BMC needs the component's place in its firmware inventory, and does not link it, so nothing was sent; name the component by its id from `muster machines firmware list`")
+        })
     }
 
     async fn prepare_fetch(
@@ -121,7 +131,7 @@ impl Redfish {
             body[PROTOCOL] = protocol_of(url).into();
         }
         if action.requires("Targets") {
-            body["Targets"] = Vec::from_iter(self.inventory_path(component).await?).into();
+            body["Targets"] = json!([self.required_inventory_path(component).await?]);
         }
         Ok(Change {
             method: Method::POST,
@@ -206,7 +216,11 @@ impl Flasher for Redfish {
 
     async fn flash(&mut self, request: Start, permit: Permit) -> Result<Option<String>, Unsent> {
         let answer = match request {
-            Start::Fetch(change) => self.client.change(&change, permit).await?,
+            Start::Fetch(change) => {
+                self.client
+                    .change(&change, permit, Timeouts::CHANGE)
+                    .await?
+            }
             Start::Upload(path, upload) => self.client.upload(&path, upload, permit).await?,
         };
         let reporting_service =

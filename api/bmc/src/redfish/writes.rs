@@ -7,7 +7,7 @@ use serde_json::Value;
 use super::Redfish;
 use super::boot::boots_from;
 use super::client::{Change, Found};
-use super::link::Answer;
+use super::link::{Answer, Timeouts};
 use crate::order::{Bios, Configurable, Fence, NotSet, Setting, Turns};
 
 /// The values of `If-Match` to try. Controllers differ in which they want.
@@ -27,7 +27,7 @@ impl Redfish {
     ) -> Result<Answer, NotSet> {
         self.client.get_ready().await?;
         let permit = turns.take().await?;
-        Ok(self.client.change(change, permit).await?)
+        Ok(self.client.change(change, permit, Timeouts::CHANGE).await?)
     }
 
     /// Patches a path, of which `read` has the ETag. The answer may be an error.
@@ -74,6 +74,7 @@ impl Configurable for Redfish {
     }
 
     async fn check_bios(&mut self, changes: &BiosSettings) -> Result<(), BmcProblem> {
+        self.check_readable(changes).await?;
         self.check_shutdown().await?;
         let bios = self.find_bios().await?.answer.body;
         self.registry(&bios)

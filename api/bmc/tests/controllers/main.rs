@@ -9,32 +9,24 @@ mod hardware;
 mod messages;
 mod orders;
 mod reading;
-mod simulated;
 mod vendors;
 
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
-use bytes::Bytes;
-use http::{Request, Response};
-use http_body_util::{BodyExt as _, Full};
-use hyper::body::Incoming;
-use hyper_util::rt::TokioIo;
 use muster_bmc::order::{Ending, Fence, Firmware, NoTurn, Notes};
-use muster_bmc::{Session, Source, Target};
+use muster_bmc::{Logins, Session, Source, Target};
+use muster_bmc_simulated as simulated;
 use muster_model::{
-    Bmc, BmcIdentity, ChangeNote, Power, PowerAction, PowerOrder, PowerPhase, PowerStep, Sha256,
+    Bmc, BmcIdentity, ChangeNote, Power, PowerAction, PowerOrder, PowerPhase, PowerStep,
 };
-use rustls::ServerConfig;
 use serde_json::{Value, json};
 use tokio::net::TcpListener;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
-use tokio_rustls::TlsAcceptor;
 
-use simulated::{PASSWORD, Simulated, USER};
-
-type Shared = Arc<Mutex<Simulated>>;
+use simulated::Simulated;
+use simulated::https::{self, Shared};
 
 fn order(action: &str, change: Value) -> PowerOrder {
     let order = json!({"order": 1, "action": action, "change": change, "phase": "waiting", "ordered_at": 0, "ordered_by": "admin"});
@@ -52,6 +44,8 @@ fn source(url: &str) -> Source {
 struct Bench {
     shared: Shared,
     bmc: Bmc,
+    /// The password that it had at first.
+    password: String,
     /// What the cluster has recorded of it.
     power: Power,
     site_quirks: Vec<Value>,
@@ -59,35 +53,27 @@ struct Bench {
 }
 
 impl Bench {
-    #[allow(deprecated)] // Upstream prefers post-quantum algorithms, which need another C library.
     async fn start(simulated: Simulated) -> Self {
-        let made = rcgen::generate_simple_self_signed(["controller".to_owned()]).unwrap();
-        let key = made.signing_key.serialize_der().try_into().unwrap();
-        let provider = Arc::new(rustls::crypto::ring::default_provider());
-        let tls = ServerConfig::builder_with_provider(provider)
-            .with_safe_default_protocol_versions()
-            .unwrap()
-            .with_no_client_auth()
-            .with_single_cert(vec![made.cert.der().clone()], key)
-            .unwrap();
+        let (acceptor, certificate) = https::acceptor();
+        let password = simulated.account.password.clone();
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let bmc = Bmc {
             address: format!("https://{}", listener.local_addr().unwrap()),
-            user: USER.to_owned(),
-            certificate: Some(Sha256::of(made.cert.der())),
+            user: simulated.account.user.clone(),
+            certificate: Some(certificate),
             ..Bmc::default()
         };
         let shared = Arc::new(Mutex::new(simulated));
         let mut tasks = JoinSet::new();
-        tasks.spawn(serve(
-            listener,
-            TlsAcceptor::from(Arc::new(tls)),
-            Arc::clone(&shared),
-        ));
+        let served = Arc::clone(&shared);
+        tasks.spawn(https::serve(listener, acceptor, move |_| {
+            Some(Arc::clone(&served))
+        }));
         tasks.spawn(keep_clock_in_step(Arc::clone(&shared)));
         Self {
             shared,
             bmc,
+            password,
             power: Power::default(),
             site_quirks: Vec::new(),
             _tasks: tasks,
@@ -99,7 +85,11 @@ impl Bench {
     }
 
     fn session(&self) -> Session {
-        let mut target = Target::new(&self.bmc, PASSWORD.to_owned(), |_| None).unwrap();
+        self.session_with(self.password.clone().into())
+    }
+
+    fn session_with(&self, logins: Logins) -> Session {
+        let mut target = Target::new(&self.bmc, logins, |_| None).unwrap();
         target.recall(&self.power);
         target.set_site_quirks(&self.site_quirks);
         Session::new(target)
@@ -131,6 +121,8 @@ impl Bench {
             may_flash: order.step == Some(PowerStep::Flash),
             order,
             lost_at: None,
+            has_new_password: false,
+            erased: Vec::new(),
         }
     }
 
@@ -176,6 +168,10 @@ struct Turns {
     may_flash: bool,
     /// The step for which this node gets no turn.
     lost_at: Option<PowerStep>,
+    /// Whether the cluster keeps the new password.
+    has_new_password: bool,
+    /// The volumes and drives whose loss was announced.
+    erased: Vec<Vec<String>>,
 }
 
 impl Fence for Turns {
@@ -200,6 +196,11 @@ impl Notes for Turns {
             ChangeNote::Task(path) => self.order.task = Some(path),
             ChangeNote::FormerVersion(version) => self.order.former_version = Some(version),
             ChangeNote::FlashEnded => self.may_flash = false,
+            ChangeNote::SendsPassword(_) => self.has_new_password = true,
+            ChangeNote::SendsVolumeChange(left) => {
+                (self.order.volume_changes_left, self.order.task) = (Some(left), None)
+            }
+            ChangeNote::Erases(volumes) => self.erased.extend(volumes),
         }
         Ok(())
     }
@@ -218,48 +219,4 @@ async fn keep_clock_in_step(shared: Shared) {
         sleep(Duration::from_millis(if is_idle { 500 } else { 20 })).await;
         std::thread::sleep(Duration::from_micros(50));
     }
-}
-
-async fn serve(listener: TcpListener, acceptor: TlsAcceptor, shared: Shared) {
-    while let Ok((stream, _)) = listener.accept().await {
-        shared.lock().unwrap().contacted_at = Some(Instant::now());
-        stream.set_nodelay(true).unwrap();
-        let acceptor = acceptor.clone();
-        let shared = Arc::clone(&shared);
-        tokio::spawn(async move {
-            let Ok(stream) = acceptor.accept(stream).await else {
-                return;
-            };
-            let service =
-                hyper::service::service_fn(move |request| answer(Arc::clone(&shared), request));
-            let builder = hyper::server::conn::http1::Builder::new();
-            let _ = builder
-                .serve_connection(TokioIo::new(stream), service)
-                .await;
-        });
-    }
-}
-
-async fn answer(
-    shared: Shared,
-    request: Request<Incoming>,
-) -> Result<Response<Full<Bytes>>, hyper::Error> {
-    let (head, body) = request.into_parts();
-    let body = body.collect().await?.to_bytes();
-    let (reply, delay) = {
-        let mut controller = shared.lock().unwrap();
-        (controller.answer(&head, &body), controller.delay)
-    };
-    sleep(delay).await;
-    let version = shared.lock().unwrap().http_version;
-    let mut response = Response::builder().status(reply.status).version(version);
-    for (name, value) in reply.headers {
-        response = response.header(name, value);
-    }
-    let text = if reply.body.is_null() {
-        String::new()
-    } else {
-        reply.body.to_string()
-    };
-    Ok(response.body(Full::new(Bytes::from(text))).unwrap())
 }

@@ -13,8 +13,9 @@ use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpListener;
 use tokio_rustls::{LazyConfigAcceptor, TlsAcceptor};
 
+use crate::Bench;
+use crate::simulated::https::serve;
 use crate::simulated::{ROOT, SYSTEM, SYSTEMS, Simulated, link};
-use crate::{Bench, serve};
 
 const CARDS: &str = "/redfish/v1/Systems/1/Cards";
 const CHASSIS: &str = "/redfish/v1/Chassis/1";
@@ -137,11 +138,9 @@ async fn a_key_that_proves_nothing_is_named_with_the_way_out() {
         .with_cert_resolver(Arc::new(SingleCertAndKey::from(shown)));
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let target = target_at(&listener);
-    tokio::spawn(serve(
-        listener,
-        TlsAcceptor::from(Arc::new(tls)),
-        Arc::default(),
-    ));
+    tokio::spawn(serve(listener, TlsAcceptor::from(Arc::new(tls)), |_| {
+        Some(Arc::default())
+    }));
     let problem = target.offered_certificate().await.unwrap_err();
     for words in ["at least 2048 bits", "ipmi://"] {
         assert!(problem.detail.contains(words), "{problem}");

@@ -2,8 +2,11 @@
 
 mod bios;
 mod check;
+mod doubts;
 mod features;
 mod media;
+mod passwords;
+mod raid;
 mod site_quirks;
 mod updates;
 
@@ -16,16 +19,37 @@ use tokio::task::LocalSet;
 use tokio::time::timeout;
 
 use crate::Bench;
+use crate::simulated::Simulated;
 use crate::simulated::profiles::Profile;
 use crate::simulated::server::Boot;
 
 /// Runs a test with a new BMC of each profile, and names all that fail.
 async fn on_each(profiles: &[Profile], test: impl AsyncFn(Bench, Profile) + Copy + 'static) {
+    on_each_built(profiles, Profile::build, test).await;
+}
+
+/// The same, with each as it comes from the factory.
+async fn on_each_delivered(
+    profiles: &[Profile],
+    test: impl AsyncFn(Bench, Profile) + Copy + 'static,
+) {
+    on_each_built(profiles, delivered, test).await;
+}
+
+fn delivered(profile: Profile) -> Simulated {
+    profile.factory_new(&profile.delivery(1))
+}
+
+async fn on_each_built(
+    profiles: &[Profile],
+    build: fn(Profile) -> Simulated,
+    test: impl AsyncFn(Bench, Profile) + Copy + 'static,
+) {
     let tasks = LocalSet::new();
     let mut failed = Vec::new();
     for &profile in profiles {
         let task = tasks
-            .spawn_local(async move { test(Bench::start(profile.build()).await, profile).await });
+            .spawn_local(async move { test(Bench::start(build(profile)).await, profile).await });
         if tasks.run_until(task).await.is_err() {
             failed.push(profile);
         }

@@ -1,4 +1,4 @@
-// The plans for BIOS settings and firmware.
+// The plans for BIOS settings, RAID volumes, BMC passwords and firmware.
 
 import { path } from '../api/request';
 import type { Schema } from '../api/types';
@@ -11,6 +11,26 @@ export const applyBios = (name: string): Plan => ({
   command: command('machines', 'bios', 'apply', name),
   run: bulk('bios', [name], {}),
   danger: 'The machine is shut down and powered on.',
+  isOrder: true,
+});
+
+export const applyRaid = (name: string, erase: boolean): Plan => ({
+  title: `Apply the RAID volumes of ${name}`,
+  verb: erase ? 'Erase and apply' : 'Apply',
+  command: command('machines', 'raid', 'apply', name, ...(erase ? ['--erase'] : [])),
+  run: bulk('raid', [name], { erase }),
+  danger: erase
+    ? 'The data of the deleted volumes, and of the drives that new ones take, is lost. The machine may restart.'
+    : 'The machine is powered on, and may restart.',
+  isOrder: true,
+});
+
+export const rotatePassword = (name: string): Plan => ({
+  title: `Change the BMC password of ${name}`,
+  verb: 'Change',
+  command: command('machines', 'bmc', 'rotate-password', name),
+  run: bulk('rotate-password', [name], {}),
+  danger: 'Other tools that use this account of the BMC can no longer log in.',
   isOrder: true,
 });
 

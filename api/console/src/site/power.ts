@@ -19,6 +19,8 @@ const DOING: Record<PowerOrder['action'], string> = {
   bios: 'Applying BIOS settings',
   firmware: 'Updating firmware',
   eject: 'Ejecting its ISO',
+  password: 'Changing its BMC password',
+  raid: 'Applying RAID volumes',
 };
 
 const CAUSES: Record<NonNullable<Schema['Power']['cause']>, string> = {

@@ -12,6 +12,9 @@ export type Verb =
   | 'claim'
   | 'console'
   | 'firmware'
+  | 'raid'
+  | 'rotate_password'
+  | 'read_password'
   | 'admin';
 
 export interface Rule {
@@ -34,7 +37,9 @@ export function allows(rules: Rule[], verb: Verb, kind: string, thing?: Thing): 
       (names?.some(isNamed(thing.name)) ?? true));
   // `admin` includes these verbs only on all kinds.
   const isAdmin = ({ verbs, kinds }: Rule) =>
-    verbs.includes('admin') && (!['power', 'run', 'console', 'firmware'].includes(verb) || kinds.includes('*'));
+    verbs.includes('admin') &&
+    (!['power', 'run', 'console', 'firmware', 'raid', 'rotate_password', 'read_password'].includes(verb) ||
+      kinds.includes('*'));
   // Whoever changes a script, or chooses one for a pool, is root on machines, so rules on `*` leave these kinds out.
   // They leave out IPv6 subnets and power drivers too, which are newer than they are.
   const mustBeNamed =

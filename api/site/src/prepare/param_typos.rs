@@ -7,17 +7,23 @@ use std::sync::LazyLock;
 use muster_content::Catalog;
 use muster_storage::State;
 use muster_storage::access::{Rights, Target};
-use muster_storage::model::{Bootenv, MachinePool, Object, ObjectKind, Task, Template, Workflow};
+use muster_storage::model::{
+    BIOS_PARAM, Bootenv, MachinePool, Object, ObjectKind, RAID_PARAM, Task, Template, Workflow,
+};
 use muster_types::nearest::is_misspelling;
 
-/// The params of the built-in content. People set them before that is installed.
+/// The params of BMCs, and of the built-in content. People set them before that is installed.
 static BUILT_IN: LazyLock<Vec<String>> = LazyLock::new(|| {
     let catalog = Catalog::built_in().ok();
     let declared = catalog
         .iter()
         .flat_map(Catalog::iter)
         .flat_map(|content| &content.declares);
-    declared.map(|param| param.name.clone()).collect()
+    let of_bmcs = [BIOS_PARAM, RAID_PARAM].map(str::to_owned);
+    declared
+        .map(|param| param.name.clone())
+        .chain(of_bmcs)
+        .collect()
 });
 
 /// Finds misspelt names. It remembers them, because many machines have the same params.

@@ -9,8 +9,8 @@ use muster_input::{missing_secret, no_value};
 use muster_raft::{Cluster, Keyring, Purpose};
 use muster_storage::access::{Rights, Target, Verb};
 use muster_storage::model::{
-    BIOS_PARAM, Bmc, Feature, HIDDEN, Listed as _, Machine, MachineClaim, Object, ObjectKind,
-    ParamsMut, Record, Sealed, Webhook, bios_passwords, is_bios_password,
+    BIOS_PARAM, Bmc, Feature, HIDDEN, KeptPassword, Listed as _, Machine, MachineClaim, Object,
+    ObjectKind, ParamsMut, Record, Sealed, Webhook, bios_passwords, is_bios_password,
 };
 use muster_storage::state::{Kept, Owner, value_in};
 use muster_storage::{Command, State, command::PutMode};
@@ -293,6 +293,42 @@ fn open_bios_passwords(keyring: &Keyring, object: &mut Object) -> Result<(), Pro
             sealed.remove(name);
         }
     }
+    Ok(())
+}
+
+/// Encrypts a password that Muster has generated for the BMC of a machine.
+pub fn seal_bmc_password(
+    cluster: &Cluster,
+    machine: &str,
+    bmc: Bmc,
+    password: &str,
+) -> Result<KeptPassword, Problem> {
+    let owner = Owner {
+        kind: ObjectKind::Machine,
+        key: machine,
+    };
+    let (keyring, place) = (
+        cluster.keyring().or_problem()?,
+        owner.place(Bmc::SEALED_NAME),
+    );
+    let sealed = seal_value(&keyring, &place, "bmc.password", &password.into(), None)?;
+    Ok(KeptPassword {
+        machine: machine.to_owned(),
+        bmc: Bmc {
+            password_sealed: Some(sealed),
+            ..bmc
+        },
+        is_generated: true,
+        has_worked: false,
+        since: cluster.now(),
+    })
+}
+
+/// Encrypts a kept BMC password again, with the newest key.
+pub fn reseal_bmc_password(keyring: &Keyring, kept: &mut KeptPassword) -> Result<(), Problem> {
+    let mut owner = kept.owner();
+    reseal(keyring, &mut owner)?;
+    kept.bmc.password_sealed = owner.bmc().and_then(|bmc| bmc.password_sealed.clone());
     Ok(())
 }
 

@@ -8,7 +8,9 @@ use muster_input::secrets;
 use muster_storage::State;
 use muster_storage::access::{Rights, Target, Verb};
 use muster_storage::model::bios_passwords::hidden_in;
-use muster_storage::model::{BIOS_PARAM, LOCAL, Object, ObjectKind, Reference, Settings, Webhook};
+use muster_storage::model::{
+    BIOS_PARAM, LOCAL, Object, ObjectKind, RAID_PARAM, RaidVolume, Reference, Settings, Webhook,
+};
 use muster_types::fields;
 
 use super::param_typos::ParamTypos;
@@ -69,11 +71,22 @@ fn bios_passwords(state: &State, object: &Object) -> Vec<String> {
     )]
 }
 
+fn wrong_raid_volumes(_: &State, object: &Object) -> Vec<String> {
+    let value = object
+        .params()
+        .and_then(|params| params.plain.get(RAID_PARAM));
+    let problem = value
+        .filter(|value| !value.is_null())
+        .and_then(|value| RaidVolume::read_all(value).err());
+    Vec::from_iter(problem.map(|why| format!("{RAID_PARAM}: {why}")))
+}
+
 /// Rules that look at one object. To add a rule, add it here: then both writes and the doctor report what it
 /// finds.
 const RULES: &[Rule] = &[
     ratcheting::warnings,
     bios_passwords,
+    wrong_raid_volumes,
     install_params::warnings,
     newer_params::warnings,
     dhcp::warnings,

@@ -32,7 +32,16 @@ pub fn power(state: &State, power: &Power) -> power::Power {
                 .then(asked),
         }
     });
+    let bmc = state
+        .machine_with_uuid(power.machine)
+        .and_then(|machine| machine.bmc.as_deref());
+    let password = bmc.and_then(|bmc| power.passwords_for(bmc).next());
+    let generated = password.filter(|kept| kept.is_generated && kept.has_worked);
     power::Power {
+        password_generated_at: generated.map(|kept| kept.since.into()),
+        is_password_in_doubt: password.is_some_and(|kept| kept.is_unconfirmed()),
+        uses_earlier_password: password.is_some_and(|kept| kept.has_worked)
+            && power.passwords.iter().any(|kept| kept.is_untried()),
         machine: super::machine_name(state, power.machine),
         uuid: power.machine.to_string(),
         state: power.state.map(Into::into),
@@ -41,7 +50,7 @@ pub fn power(state: &State, power: &Power) -> power::Power {
         has_unwanted_bios: power
             .cleanup
             .as_ref()
-            .is_some_and(|cleanup| cleanup.has_failed),
+            .is_some_and(|cleanup| cleanup.has_failed && !cleanup.bios.is_empty()),
         seen_at: power.seen_at.map(Into::into),
         serial: power.identity.serial.clone(),
         guid: power.identity.guid.clone(),

@@ -66,12 +66,18 @@ pub fn skipped_machine(skipped: &model::SkippedTarget) -> api::SkippedMachine {
 
 fn step(state: &State, job: &Job, number: usize, step: &model::JobStep) -> JobStep {
     let at_once = job.at_once.get(step.group).copied();
+    // An independent job tolerates as many failures as it has machines.
+    let unlimited = if job.is_independent {
+        job.tolerate
+    } else {
+        u32::MAX
+    };
     let delegation = step.delegate.as_ref();
     let params = shown_params(state, &step.params);
     JobStep {
         name: step.work.to_string(),
         group: step.group,
-        at_once: at_once.filter(|it| *it < u32::MAX),
+        at_once: at_once.filter(|it| *it < unlimited),
         destroys: job.destroys(number),
         disrupts: job.disrupts(number),
         when: job.conditions(number).map(str::to_owned).collect(),
@@ -207,9 +213,7 @@ fn own_detail<'a>(job: &'a Job, run: &'a Run) -> &'a str {
         (RunPhase::Ready, _) => "it waits for its agent",
         (RunPhase::Running, _) if job.running_script(run).is_some() => "the script is running",
         (RunPhase::Running, Some(Work::Install(_))) => "it is being installed",
-        (RunPhase::Running, Some(Work::Power(_) | Work::Bios | Work::Firmware(_))) => {
-            "it waits for its BMC"
-        }
+        (RunPhase::Running, Some(work)) if work.is_power_action() => "it waits for its BMC",
         (RunPhase::Running, _) => "it is restarting",
         _ => run.message(),
     }

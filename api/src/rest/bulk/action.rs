@@ -13,7 +13,8 @@ use muster_storage::model::{
 };
 use muster_storage::{Command, Revision, State};
 use muster_types::bulk::{
-    BiosAll, DeleteAll, FirmwareAll, InstallAll, LabelAll, PatchAll, PowerAll,
+    BiosAll, DeleteAll, FirmwareAll, InstallAll, LabelAll, PatchAll, PowerAll, RaidAll,
+    RotatePasswordAll,
 };
 use muster_types::fields::{MAINTENANCE, RETIRED};
 use muster_types::lifecycle::{IN_MAINTENANCE, MaintainAll, PlannedMachine, RetireAll};
@@ -25,6 +26,7 @@ use super::super::write::permit;
 use crate::App;
 use crate::rest::machines::bios::wanted_bios;
 use crate::rest::machines::installs::labelling;
+use crate::rest::machines::raid::raid_change;
 use crate::rest::machines::redfish;
 use crate::rest::objects::patch::Patch;
 use crate::rest::write::trial::{self, Report};
@@ -46,6 +48,8 @@ pub enum Action {
 pub enum PowerRequest {
     Plain(PowerAction),
     Bios,
+    Password,
+    Raid { may_erase: bool },
     Firmware(muster_storage::model::FirmwareUpdate),
 }
 
@@ -67,6 +71,8 @@ impl PowerRequest {
                 });
             }
             Self::Bios => BmcChange::Bios(wanted_bios(app, rights, machine)?),
+            Self::Password => BmcChange::NewPassword,
+            Self::Raid { may_erase } => raid_change(app, rights, machine, *may_erase)?,
             Self::Firmware(update) => BmcChange::Firmware(update.clone()),
         };
         Ok(PowerCommand::Change {
@@ -83,6 +89,8 @@ pub struct Plan {
     pub if_match: Option<Revision>,
     pub report: Option<Report>,
     pub warnings: Vec<Warning>,
+    /// Warnings about the whole request.
+    pub notes: Vec<String>,
     pub overwritten: Option<PlannedMachine>,
 }
 
@@ -111,6 +119,7 @@ impl Plan {
             if_match: None,
             report: None,
             warnings: Vec::new(),
+            notes: Vec::new(),
             overwritten: None,
         }
     }
@@ -170,6 +179,30 @@ impl Change for BiosAll {
             PowerRequest::Bios,
             batch(order.batch, order.at_once),
         ))
+    }
+}
+
+impl Change for RotatePasswordAll {
+    const VERB: &str = "rotate-password";
+
+    fn action(_: Resource, body: Node) -> Result<Action, Problem> {
+        let order: Self = muster_input::read_as(body)?;
+        Ok(Action::Power(
+            PowerRequest::Password,
+            batch(order.batch, order.at_once),
+        ))
+    }
+}
+
+impl Change for RaidAll {
+    const VERB: &str = "raid";
+
+    fn action(_: Resource, body: Node) -> Result<Action, Problem> {
+        let order: Self = muster_input::read_as(body)?;
+        let request = PowerRequest::Raid {
+            may_erase: order.erase,
+        };
+        Ok(Action::Power(request, batch(order.batch, order.at_once)))
     }
 }
 
@@ -354,7 +387,12 @@ impl Action {
             Self::Patch(_) | Self::Delete | Self::Install(..) => return Ok(Decision::Unchanged),
         };
         permit::command(app, rights, &command)?;
-        Ok(Plan::new(record, vec![command]).write_if(is_needed))
+        let may_erase = matches!(self, Self::Power(PowerRequest::Raid { may_erase: true }, _));
+        let plan = Plan {
+            overwritten: may_erase.then(|| cluster.read(|state| view::overwritten(state, machine))),
+            ..Plan::new(record, vec![command])
+        };
+        Ok(plan.write_if(is_needed))
     }
 }
 

@@ -19,8 +19,8 @@ use muster_types::{Code, Problem};
 use serde_json::json;
 use uuid::Uuid;
 
-use super::inputs::{self, Values};
 use crate::rest::handlers::Handlers;
+use crate::rest::os_inputs::{self, Values};
 use crate::rest::request::body::Document;
 use crate::rest::request::extract::Forced;
 use crate::rest::write::{AuthenticatedCaller, Caller, permit, rejected, write};
@@ -52,14 +52,14 @@ async fn claim(
         ..ClaimOrder::default()
     };
     permit::command(&app, caller.rights(), &command(&order))?;
-    let (values, mut warnings) = inputs::read(
+    let (values, mut warnings) = os_inputs::read(
         &app,
         caller.rights(),
         &new.params,
         &new.ssh_keys,
         new.user_data.as_deref(),
     )?;
-    (order.params, order.sealed) = inputs::sealed(&app, &order.holder, &values, &[])?;
+    (order.params, order.sealed) = os_inputs::sealed(&app, &order.holder, &values, &[])?;
     if let Some(condition) = &new.r#where {
         order.among = Some(matching(&app, caller.rights(), &new.pool, condition).await?);
     }
@@ -86,7 +86,7 @@ fn ignored_secrets(app: &App, order: &ClaimOrder, values: &Values) -> Option<Str
     let claim = app
         .cluster
         .read(|state| state.claim(holder, &order.pool).cloned())?;
-    let stored = inputs::opened(app, &claim).ok()?;
+    let stored = os_inputs::opened(app, &claim).ok()?;
     let names = Vec::from_iter(
         stored
             .into_iter()
@@ -213,7 +213,7 @@ async fn try_out(
         )
     })?;
     match &order.bootenv {
-        Some(bootenv) => inputs::try_install(app, rights, &chosen, bootenv, values, force).await,
+        Some(bootenv) => os_inputs::try_install(app, rights, &chosen, bootenv, values, force).await,
         None => Ok(Vec::new()),
     }
 }
@@ -242,7 +242,7 @@ async fn try_replacement(
         )
     })?;
     if comes_back && let Some(bootenv) = &order.bootenv {
-        inputs::try_install(app, rights, &[released], bootenv, values, force).await?;
+        os_inputs::try_install(app, rights, &[released], bootenv, values, force).await?;
     }
     Ok(())
 }

@@ -12,7 +12,7 @@ use muster_types::lifecycle::{IN_MAINTENANCE, PlannedMachine};
 use muster_types::{Code, Problem};
 use uuid::Uuid;
 
-use super::inputs::{self, Values};
+use crate::rest::os_inputs::{self, Values};
 use crate::rest::request::body::Document;
 use crate::rest::request::extract::Forced;
 use crate::rest::write::{AuthenticatedCaller, permit, rejected, write};
@@ -46,7 +46,7 @@ pub(super) async fn rebuild(
         .read(|state| check_kept_user_data(state, &claim, &asked))?;
     let (values, mut warnings) = new_values(&app, rights, &claim, &asked)?;
     warnings.extend(app.cluster.read(|state| other_installs(state, &order)));
-    (order.params, order.sealed) = inputs::sealed(
+    (order.params, order.sealed) = os_inputs::sealed(
         &app,
         &claim.holder,
         &values,
@@ -59,7 +59,7 @@ pub(super) async fn rebuild(
                 .map_err(|rejection| rejected::problem(rights, state, rejection))
         })?;
         warnings.extend(
-            inputs::try_install(
+            os_inputs::try_install(
                 &app,
                 rights,
                 &order.machines,
@@ -210,7 +210,7 @@ fn new_values(
     claim: &MachineClaim,
     asked: &Rebuild,
 ) -> Result<(Values, Vec<String>), Problem> {
-    let (given, warnings) = inputs::read(
+    let (given, warnings) = os_inputs::read(
         app,
         rights,
         &asked.params,
@@ -218,7 +218,7 @@ fn new_values(
         asked.user_data.as_deref(),
     )?;
     let mut values = claim.params.clone();
-    values.extend(inputs::opened(app, claim)?);
+    values.extend(os_inputs::opened(app, claim)?);
     // The state cannot compare encrypted values.
     let is_changed = |name: &str| {
         given
@@ -232,6 +232,6 @@ fn new_values(
             .read(|state| values.retain(|name, _| state.disk_params().any(|kept| kept == name)));
     }
     values.extend(given);
-    inputs::check_size(&values)?;
+    os_inputs::check_size(&values)?;
     Ok((values, warnings))
 }

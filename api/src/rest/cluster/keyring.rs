@@ -6,7 +6,7 @@ use axum::extract::State;
 use muster_site::cluster_error::OrProblem as _;
 use muster_site::prepare;
 use muster_site::rotation_obstacles::{Cause, Obstacles};
-use muster_storage::command::{ClaimCommand, JobCommand, LifecycleCommand, PutMode};
+use muster_storage::command::{ClaimCommand, JobCommand, LifecycleCommand, PowerCommand, PutMode};
 use muster_storage::model::{DeletedMachine, MachineClaim, Object};
 use muster_storage::{Command, Feature, State as Remembered};
 use muster_types::cluster::{self as api, Rotation};
@@ -203,11 +203,14 @@ async fn reseal_deleted(app: &App, caller: Caller, key: u32) -> Result<usize, Pr
         .cluster
         .read(|state| Vec::from_iter(state.deleted_sealed_below(key).take(PART).cloned()));
     if part.is_empty() {
-        return reseal_jobs(app, caller, key).await;
+        return reseal_bmc_passwords(app, caller, key).await;
     }
     let (count, keyring) = (part.len(), app.cluster.keyring().or_problem()?);
     let mut commands = Vec::with_capacity(count);
-    for deleted in part {
+    for mut deleted in part {
+        for kept in &mut deleted.bmc_passwords {
+            prepare::reseal_bmc_password(&keyring, kept)?;
+        }
         let mut object = Object::Machine(deleted.machine());
         prepare::reseal(&keyring, &mut object)?;
         if let Object::Machine(machine) = object {
@@ -218,6 +221,33 @@ async fn reseal_deleted(app: &App, caller: Caller, key: u32) -> Result<usize, Pr
             };
             commands.push(LifecycleCommand::ResealSecrets(Box::new(resealed)).into());
         }
+    }
+    write(app, caller, None, Command::Many(commands)).await?;
+    Ok(count)
+}
+
+/// As [`reseal_some`], for the passwords that are kept for BMCs.
+async fn reseal_bmc_passwords(app: &App, caller: Caller, key: u32) -> Result<usize, Problem> {
+    let part = app.cluster.read(|state| {
+        let old = state.bmc_passwords_below(key).take(PART);
+        Vec::from_iter(old.map(|(machine, kept)| (machine, kept.clone())))
+    });
+    if part.is_empty() {
+        return reseal_jobs(app, caller, key).await;
+    }
+    let (count, keyring) = (part.len(), app.cluster.keyring().or_problem()?);
+    let mut commands = Vec::with_capacity(count);
+    for (machine, mut kept) in part {
+        let id = kept.id();
+        prepare::reseal_bmc_password(&keyring, &mut kept)?;
+        let sealed = kept.bmc.password_sealed;
+        commands.extend(sealed.map(|sealed| {
+            Command::from(PowerCommand::ResealPassword {
+                machine,
+                id,
+                sealed,
+            })
+        }));
     }
     write(app, caller, None, Command::Many(commands)).await?;
     Ok(count)

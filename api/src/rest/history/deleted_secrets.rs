@@ -126,7 +126,11 @@ pub(super) fn opened(app: &App, rights: &Rights, machine: &Machine) -> Result<Ma
                 .insert(name.clone(), open_value(&app.cluster, &object, name)?);
         }
         if let Some(mut bmc) = deleted.bmc {
-            (bmc.password, bmc.password_sealed) = (Some(open_secret(&app.cluster, &object)?), None);
+            let mut kept = deleted.bmc_passwords.iter();
+            let working =
+                kept.find(|kept| kept.has_worked && kept.is_for(&bmc) && kept.bmc.ssh == bmc.ssh);
+            let owner = working.map_or(object, |kept| kept.owner());
+            (bmc.password, bmc.password_sealed) = (Some(open_secret(&app.cluster, &owner)?), None);
             secrets.bmc = Some(bmc);
         }
     }

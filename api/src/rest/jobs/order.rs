@@ -174,8 +174,16 @@ async fn submit(
         if caller.dry_run.is_some() {
             overwritten = app.cluster.read(|state| overwritten_by(state, &plan));
         }
+        if plan
+            .job
+            .steps
+            .iter()
+            .any(|step| step.work == model::Work::BmcPassword)
+        {
+            warnings.extend(muster_site::backups::warning_before_rotation(&app.cluster).await);
+        }
         // With `power`, machines may begin without their agents.
-        if !order.power {
+        if !plan.job.power {
             warnings.extend(muster_site::liveness::warning(&app.cluster, &plan.runs).await);
         }
     }

@@ -19,8 +19,7 @@ use muster_types::{Code, Problem};
 use uuid::Uuid;
 
 const SILENT: &str = "its agent is silent; see `muster agent list`";
-const FIRMWARE: &str =
-    "it is getting firmware or BIOS settings; see `muster machines power status MACHINE`";
+const FIRMWARE: &str = "it is getting firmware or BIOS settings, or another change through its BMC; see `muster machines power status MACHINE`";
 
 /// Older schemas do not store the reasons, so a repeated request cannot get them again.
 const FORGOTTEN: &str = "it was unavailable when the job was started";
@@ -136,9 +135,14 @@ fn needs_present_agent(job: &Job, run: &Run) -> bool {
     for (_, step) in job.steps_of(run) {
         match step.work {
             Work::Task(_) if step.delegate.is_some() => {}
-            Work::Approve(_) => {}
+            Work::Approve(_) | Work::BmcPassword => {}
             Work::Task(_) | Work::Reboot => return true,
-            Work::Install(_) | Work::Boot(_) | Work::Power(_) | Work::Bios | Work::Firmware(_) => {
+            Work::Install(_)
+            | Work::Boot(_)
+            | Work::Power(_)
+            | Work::Bios
+            | Work::Firmware(_)
+            | Work::Raid => {
                 return false;
             }
         }

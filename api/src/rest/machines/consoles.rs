@@ -6,7 +6,7 @@ use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
 use muster_bmc_service::consoles::{ConsoleId, ConsoleRequest, Vendor, host_keys};
-use muster_bmc_service::readings;
+use muster_bmc_service::login;
 use muster_storage::access::{Target, Verb};
 use muster_storage::journal::Act;
 use muster_storage::model::{Bmc, Machine};
@@ -105,7 +105,14 @@ async fn host_key(
     if app.cluster.read(muster_storage::State::is_paused) {
         return Err(Problem::new(Code::Conflict, PAUSED));
     }
-    let keys = async { host_keys(&readings::target(&app.cluster, &machine)?, port).await };
+    let bmc = machine.bmc.as_deref().cloned().unwrap_or_default();
+    let keys = async {
+        host_keys(
+            &login::target_with(&app.cluster, &bmc, String::new())?,
+            port,
+        )
+        .await
+    };
     let keys = keys
         .await
         .map_err(|problem| Problem::new(Code::Conflict, problem.detail))?;

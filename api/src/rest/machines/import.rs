@@ -1,5 +1,6 @@
 //! Creates and updates machines from a sheet. An empty cell leaves a field as it is, so a second import changes nothing.
 
+mod bmc_leases;
 mod known;
 mod wanted;
 

@@ -11,7 +11,7 @@ use muster_types::query::Force;
 use muster_types::{Code, Problem};
 
 use crate::App;
-use crate::rest::claims::inputs::{self, Values};
+use crate::rest::os_inputs::{self, Values};
 use crate::rest::write::permit;
 use crate::rest::write::settle::settle_together;
 
@@ -42,7 +42,7 @@ impl InstallInputs {
             let why = "needs schema 9; upgrade all nodes, and run `muster cluster finalize`";
             return Err(Problem::invalid("user_data", why));
         }
-        let (params, warnings) = inputs::read(app, rights, &Values::new(), ssh_keys, user_data)?;
+        let (params, warnings) = os_inputs::read(app, rights, &Values::new(), ssh_keys, user_data)?;
         Ok(Some(Self { params, warnings }))
     }
 

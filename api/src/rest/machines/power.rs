@@ -3,15 +3,13 @@
 use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
-use muster_bmc_service::readings;
+use muster_bmc_service::{login, readings};
 use muster_input::Draft;
 use muster_site::view;
 use muster_storage::Command;
 use muster_storage::access::{Rights, Target, Verb};
 use muster_storage::command::{PowerCommand, PutMode};
-use muster_storage::model::{
-    Bmc, BmcCause, BmcChange, FirmwareUpdate, Machine, ObjectKind, PowerAction,
-};
+use muster_storage::model::{Bmc, BmcChange, FirmwareUpdate, Machine, ObjectKind, PowerAction};
 use muster_storage::state::PAUSED;
 use muster_types::cluster::Nothing;
 use muster_types::power::{self as api, NewBmc, NewPowerOrder, Power, PowerQuery, TriedBmc};
@@ -68,7 +66,7 @@ async fn show(
     }
     // Controllers lock a user out after some wrong passwords, so a reader must not be able to cause them.
     let power = app.cluster.read(|state| state.power_or_blank(machine.uuid));
-    let is_refused = power.problem.is_some_and(|it| it.cause == BmcCause::Login);
+    let is_refused = power.has_login_problem();
     match fresh && (!is_refused || access.rights.may(Verb::Power, &Target::machine(&machine))) {
         true => {
             app.check_may_call_bmcs()?;
@@ -229,7 +227,7 @@ async fn set_bmc(
             return Err(PAUSED.to_owned());
         }
         let target =
-            readings::target_with(&app.cluster, &bmc, String::new()).map_err(|it| it.detail)?;
+            login::target_with(&app.cluster, &bmc, String::new()).map_err(|it| it.detail)?;
         target.offered_certificate().await.map_err(|it| it.detail)
     };
     let offered = offered.await;

@@ -15,6 +15,8 @@ struct Bridge {
     is_on: bool,
     switched_at: Vec<Instant>,
     login: String,
+    /// It answers 303 after it has switched.
+    redirects: bool,
     fixed_answer: Option<(u16, String)>,
 }
 
@@ -31,6 +33,9 @@ impl Mock for Bridge {
             ("POST", path @ ("/Gi1%2F3/on" | "/Gi1%2F3/off")) => {
                 self.is_on = path.ends_with("on");
                 self.switched_at.push(Instant::now());
+                if self.redirects {
+                    return (303, String::new());
+                }
             }
             _ => return (404, String::new()),
         }
@@ -58,6 +63,19 @@ async fn a_cycle_keeps_the_outlet_off_for_five_seconds() {
         "{times:?}"
     );
     assert_eq!(bridge.lock().login, "Bearer pw");
+}
+
+#[tokio::test]
+#[ignore = "needs root"]
+async fn after_a_redirect_the_state_decides() {
+    let (api, bridge) = site::<Bridge>(driver(HOST), ID).await;
+    *bridge.lock() = Bridge {
+        is_on: true,
+        redirects: true,
+        ..Bridge::default()
+    };
+    power(&api, "cycle", "done", "it is on").await;
+    assert_eq!(bridge.lock().switched_at.len(), 2);
 }
 
 #[tokio::test]

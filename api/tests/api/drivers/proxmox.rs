@@ -15,6 +15,10 @@ struct Proxmox {
     macs: [String; 2],
     is_running: bool,
     is_under_ha: bool,
+    /// A backup has started a process for the stopped VM.
+    is_prelaunched: bool,
+    /// Why it refuses to start a task.
+    refusal: Option<&'static str>,
     /// How each task ends.
     exit: &'static str,
     is_task_running: bool,
@@ -28,6 +32,8 @@ impl Default for Proxmox {
             macs: [mac(1), mac(0xab)],
             is_running: false,
             is_under_ha: false,
+            is_prelaunched: false,
+            refusal: None,
             exit: "OK",
             is_task_running: false,
             tasks: Vec::new(),
@@ -37,6 +43,12 @@ impl Default for Proxmox {
 
 impl Mock for Proxmox {
     fn answer(&mut self, request: &Request<String>) -> (u16, String) {
+        if let Some(message) = self.refusal.filter(|_| request.method() == "POST") {
+            return (
+                500,
+                json!({"data": null, "message": format!("{message}\n")}).to_string(),
+            );
+        }
         let (status, data) = self
             .data(request)
             .map_or_else(|status| (status, Value::Null), |data| (200, data));
@@ -68,6 +80,13 @@ impl Proxmox {
             ("GET", ["nodes", _, "qemu", "101", "config?current=1"]) => {
                 Ok(json!({"digest": "0", "cores": 2,
                 "description": mac(1), "net0": nic(&self.macs[0]), "net1": nic(&self.macs[1])}))
+            }
+            ("GET", ["nodes", _, "qemu", "101", "status", "current"])
+                if self.is_prelaunched && !self.is_running =>
+            {
+                Ok(
+                    json!({"vmid": 101, "status": "running", "qmpstatus": "prelaunch", "lock": "backup"}),
+                )
             }
             ("GET", ["nodes", _, "qemu", "101", "status", "current"]) => Ok(json!({"vmid": 101,
                 "status": if self.is_running { "running" } else { "stopped" }, "ha": {"managed": u8::from(self.is_under_ha)}})),
@@ -138,6 +157,38 @@ async fn a_vm_is_found_by_its_name_and_stopped_also_under_ha() {
         power(&api, "off", "done", "it is off").await;
         assert_eq!(proxmox.lock().tasks, ["stop on pve1"]);
     }
+}
+
+#[tokio::test]
+#[ignore = "needs root"]
+async fn a_shutdown_never_cuts_the_power_and_a_refusal_tells_why() {
+    let (api, proxmox) = site::<Proxmox>(driver(), "101").await;
+    for (is_under_ha, refusal, words) in [
+        (true, None, "HA manager"),
+        (
+            false,
+            Some("VM is paused - cannot shutdown"),
+            "VM is paused",
+        ),
+    ] {
+        *proxmox.lock() = Proxmox {
+            is_running: true,
+            is_under_ha,
+            refusal,
+            ..Proxmox::default()
+        };
+        power(&api, "shutdown", "failed", words).await;
+        assert_eq!(proxmox.lock().tasks.len(), 0);
+    }
+}
+
+#[tokio::test]
+#[ignore = "needs root"]
+async fn a_stopped_vm_is_started_also_during_its_backup() {
+    let (api, proxmox) = site::<Proxmox>(driver(), "101").await;
+    proxmox.lock().is_prelaunched = true;
+    power(&api, "on", "done", "it is on").await;
+    assert_eq!(proxmox.lock().tasks, ["start on pve1"]);
 }
 
 #[tokio::test]

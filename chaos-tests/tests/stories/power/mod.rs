@@ -5,6 +5,7 @@ mod drivers;
 mod emulators;
 mod health;
 mod load;
+mod new_rack;
 mod passwords;
 mod quirks;
 mod serial_console;

@@ -4,45 +4,19 @@
 //! task, and has a thread only while it boots.
 
 use std::collections::BTreeMap;
-use std::fs;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 
-use anyhow::{Result, anyhow, ensure};
-use muster_chaos::clients::dhcp::Port;
-use muster_chaos::clients::fleet::machine::Content;
-use muster_chaos::clients::fleet::segment::Segment;
-use muster_chaos::clients::tls::{Credentials, Target};
-use muster_chaos::lab::Host;
+use anyhow::{Result, ensure};
 use muster_chaos::lab::cluster::Cluster;
 use muster_chaos::lab::controllers::Controllers;
 use muster_chaos::lab::node::Node;
 use nix::sys::resource::{Resource, getrlimit};
 use parking_lot::{Mutex, MutexGuard};
-use tokio::runtime::Builder;
 use tokio::sync::Semaphore;
 
 use super::server::Server;
-
-const NETWORK: &str = "10.80.0.0/16";
-const RELAY: Ipv4Addr = Ipv4Addr::new(10, 80, 0, 1);
-
-/// The servers' subnet. Their host answers a ping to any address of it. They do not renew their leases.
-pub const SUBNET: &str = "\
-kind: subnet
-name: floor
-cidr: 10.80.0.0/16
-pools: [10.80.1.0-10.80.255.200]
-routers: [10.80.0.1]
-lease_secs: 86400
-conflict_detection: 'off'
-discovery: true
-";
-
-const AGENT_PORT: u16 = 8092;
-
-/// How many servers boot at a time. Each needs a thread for it.
-const BOOTS_MAX: usize = 32;
+use crate::routed_network::RoutedNetwork;
 
 /// How many unknown servers are on at a time. A large site lets each pause for 100 s between its reports, so fewer
 /// would be slower than the nodes allow.
@@ -91,12 +65,8 @@ pub struct Record {
 /// The servers `p0`, `p1` …, which are off at first.
 pub struct Floor {
     pub controllers: Controllers,
-    pub host: Host,
-    pub segment: Segment<'static>,
-    pub content: Content,
-    /// Where agents reach the nodes.
-    pub nodes: Vec<Target>,
-    /// The places for handshakes with each of them.
+    pub network: Arc<RoutedNetwork>,
+    /// The places for handshakes with each node.
     pub handshakes: Vec<Semaphore>,
     /// An unknown server needs a place here to be switched on.
     pub unknown: Semaphore,
@@ -112,31 +82,11 @@ impl Floor {
             files >= u64::try_from(count + SPARE_FILES)?,
             "each agent needs an open file; raise `ulimit -Hn`"
         );
-        let lab = cluster.lab();
         let hosts = Vec::from_iter(cluster.nodes().iter().map(Node::host));
-        let addresses = Vec::from_iter(cluster.nodes().iter().map(Node::address));
-        let host = lab.host("floor", Some(Ipv4Addr::new(10, 77, 0, 5)))?;
-        host.play_network(NETWORK, &hosts)?;
-        let relay = host.inside(|| Port::relay_at(RELAY, &addresses, Vec::new()))?;
-        let authority = Credentials {
-            ca: fs::read_to_string(cluster.node(0).data_dir().join("ca.pem"))?,
-            own: None,
-        };
-        let target = |address: Ipv4Addr| {
-            let name = address.to_string();
-            Target::new((address, AGENT_PORT).into(), &name, &authority, b"http/1.1")
-        };
         Ok(Arc::new(Self {
-            controllers: Controllers::start_routed(lab, count, &hosts)?,
-            host,
-            // Tasks cannot borrow, so the port stays until the test ends.
-            segment: Segment::new(Box::leak(Box::new(relay))),
-            content: Content {
-                kernel: b"kernel".repeat(1000),
-                initrd: b"initrd".repeat(1000),
-            },
-            handshakes: Vec::from_iter(addresses.iter().map(|_| Semaphore::new(HANDSHAKES_MAX))),
-            nodes: addresses.into_iter().map(target).collect::<Result<_>>()?,
+            network: RoutedNetwork::new(cluster)?,
+            controllers: Controllers::start_routed(cluster.lab(), count, &hosts)?,
+            handshakes: Vec::from_iter(hosts.iter().map(|_| Semaphore::new(HANDSHAKES_MAX))),
             unknown: Semaphore::new(UNKNOWN_MAX),
             records: Vec::from_iter((0..count).map(|_| Mutex::default())),
             allowed: Mutex::default(),
@@ -145,22 +95,12 @@ impl Floor {
 
     /// Lets the servers live while a story runs. A floor does this once.
     pub fn play(self: &Arc<Self>, story: impl FnOnce() -> Result<()>) -> Result<()> {
-        // The workers stay in the network in which they were started, and so do the threads that they start.
-        let runtime = self.host.inside(|| {
-            let mut builder = Builder::new_multi_thread();
-            builder.max_blocking_threads(BOOTS_MAX).enable_all();
-            Ok(builder.build()?)
-        })?;
-        let floor = Arc::clone(self);
-        let listening = std::thread::spawn(move || floor.segment.listen());
-        for number in 0..self.count() {
-            runtime.spawn(Server::new(self, number).live());
-        }
-        let result = story();
-        drop(runtime);
-        self.segment.close();
-        listening.join().map_err(|_| anyhow!("the relay broke"))??;
-        result
+        self.network.play(|runtime| {
+            for number in 0..self.count() {
+                runtime.spawn(Server::new(self, number).live());
+            }
+            story()
+        })
     }
 
     pub fn count(&self) -> usize {

@@ -17,7 +17,7 @@ use muster_chaos::lab::controllers::{PASSWORD, USER};
 use muster_chaos::lab::{content, wait_until};
 use serde_json::Value;
 
-use self::floor::{Floor, SUBNET, Stage};
+use self::floor::{Floor, Stage};
 use crate::{BOOT, TIMEOUT, with_logs};
 
 const NODES: u8 = 3;
@@ -27,9 +27,6 @@ const RACK: usize = 200;
 
 /// The time between two looks at the servers.
 const LOOK: Duration = Duration::from_millis(250);
-
-/// The installer refuses a system to which nobody can log in.
-const KEY: &str = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIPnUhf33KMxPkoWPKNpIU0Zp1deg/fHn9IEpRwxeBP4B site@example.org";
 
 const TASK: &str = "kind: task\nname: hello\nscript: 'echo {{ machine.name }}'\n";
 
@@ -102,15 +99,13 @@ struct Operator<'a> {
 
 impl Operator<'_> {
     fn prepare(&mut self) -> Result<()> {
-        self.import_medium("discovery", "muster-agent")?;
-        self.import_medium("image", "disk.img.gz")?;
         let program = self.cluster.lab().dir().join("made-up-agent");
         fs::write(&program, "made up")?;
         content::upload(self.cluster, &program, "muster/agent-x86_64")?;
-        for (name, value) in [("ssh_authorized_keys", KEY), ("install-agent", "true")] {
-            self.cluster.cli(&["params", "set", name, value])?.ok()?;
-        }
-        self.cluster.apply(&[SUBNET, TASK].join("---\n"))?;
+        self.cluster
+            .cli(&["params", "set", "install-agent", "true"])?
+            .ok()?;
+        self.cluster.apply(TASK)?;
         let expected = Vec::from_iter((0..self.floor.count()).map(|number| self.expected(number)));
         for rack in expected.chunks(RACK) {
             self.cluster.apply(&rack.join("---\n"))?;
@@ -118,18 +113,6 @@ impl Operator<'_> {
         self.cluster.wait_settled(BOOT)?;
         self.end("preparation");
         Ok(())
-    }
-
-    fn import_medium(&self, system: &str, file: &str) -> Result<()> {
-        let folder = self.cluster.lab().dir().join(format!("medium-{system}"));
-        fs::create_dir_all(&folder)?;
-        fs::write(folder.join("vmlinuz"), &self.floor.content.kernel)?;
-        fs::write(folder.join("initrd.img"), &self.floor.content.initrd)?;
-        fs::write(folder.join("about.txt"), "version: lab\n")?;
-        fs::write(folder.join(file), "made up")?;
-        let folder = folder.display().to_string();
-        let import = ["media", "import", &folder, "--as", system];
-        self.cluster.cli(&import)?.ok().map(drop)
     }
 
     fn expected(&self, number: usize) -> String {

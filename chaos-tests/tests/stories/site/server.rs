@@ -3,35 +3,25 @@
 
 use std::net::Ipv4Addr;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use base64::prelude::{BASE64_STANDARD, Engine as _};
-use muster_chaos::clients::dhcp::Client;
 use muster_chaos::clients::ethernet;
-use muster_chaos::clients::fleet::machine::{Machine, Model};
-use muster_chaos::clients::fleet::progress::{Journal, System};
-use muster_chaos::clients::http::Url;
+use muster_chaos::clients::fleet::progress::System;
 use muster_chaos::clients::tls::Target;
 use rustls::ClientConfig;
 use rustls::client::Resumption;
 use serde_json::{Value, json};
-use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
-use tokio::net::{TcpSocket, TcpStream};
-use tokio::task::spawn_blocking;
+use tokio::io::AsyncReadExt as _;
+use tokio::net::TcpStream;
 use tokio::time::{sleep, timeout};
-use uuid::Uuid;
 
 use super::floor::{Floor, Stage};
+use crate::machine_calls::{ANSWER, Caller, exchange, random_id, value};
 
 /// How often a server that waits looks whether it may go on.
 const LOOK: Duration = Duration::from_secs(1);
-
-/// After this time a boot that has not reached a system begins again.
-const BOOT: Duration = Duration::from_secs(60);
-
-/// How long a node may take for an answer.
-const ANSWER: Duration = Duration::from_secs(20);
 
 /// Longer than a node holds a call.
 const HOLD: Duration = Duration::from_secs(60);
@@ -51,15 +41,9 @@ pub struct Server {
     tls: Arc<ClientConfig>,
 }
 
-/// What a node knows a request by.
-struct Caller {
-    address: Ipv4Addr,
-    bearer: Option<String>,
-}
-
 impl Server {
     pub fn new(floor: &Arc<Floor>, number: usize) -> Self {
-        let mut tls = ClientConfig::clone(&floor.nodes[0].tls);
+        let mut tls = ClientConfig::clone(&floor.network.nodes[0].tls);
         tls.resumption = Resumption::in_memory_sessions(32);
         let controller = floor.controllers.get(number);
         Self {
@@ -210,20 +194,7 @@ impl Server {
 
     /// Boots once. None if it boots its disk.
     async fn boot(&self) -> Result<Option<System>> {
-        let floor = Arc::clone(&self.floor);
-        let client = Client::new(ethernet::mac(&self.mac)?);
-        let boot = move || {
-            let machine = Machine {
-                model: Model::BiosIpxe,
-                client,
-                host: &floor.host,
-                segment: &floor.segment,
-                content: &floor.content,
-                end: Instant::now() + BOOT,
-            };
-            machine.start(&mut Journal::new(&Arc::default()))
-        };
-        spawn_blocking(boot).await?
+        self.floor.network.boot(ethernet::mac(&self.mac)?).await
     }
 
     /// Posts as an agent until a node agrees. Returns the answer, and the connection on which it came.
@@ -239,11 +210,11 @@ impl Server {
         from: Ipv4Addr,
         request: &str,
     ) -> Result<(Value, TcpStream)> {
-        let index = (self.number + turn) % self.floor.nodes.len();
+        let index = (self.number + turn) % self.floor.network.nodes.len();
         let node = Target {
             from,
             tls: Arc::clone(&self.tls),
-            ..self.floor.nodes[index].clone()
+            ..self.floor.network.nodes[index].clone()
         };
         let place = self.floor.handshakes[index].acquire().await?;
         let mut stream = timeout(ANSWER, node.connect()).await??;
@@ -299,68 +270,7 @@ impl Server {
     }
 }
 
-impl Caller {
-    /// `line` has the method and the path.
-    fn request(&self, line: &str, body: &str) -> String {
-        let mut head = format!("{line} HTTP/1.0\r\nContent-Length: {}\r\n", body.len());
-        if let Some(bearer) = &self.bearer {
-            head += &format!("Authorization: Bearer {bearer}\r\n");
-        }
-        format!("{head}\r\n{body}")
-    }
-
-    async fn fetch(&self, url: String) -> Result<String> {
-        let (status, body) = self.ask("GET", &url, "").await?;
-        ensure!(status == 200, "{url} answers {status}: {body}");
-        Ok(body)
-    }
-
-    /// If the answer to a report was lost, the next one finds that the install has ended. That is a conflict.
-    async fn report(&self, url: String) -> Result<()> {
-        let (status, body) = self.ask("POST", &url, "the image is written").await?;
-        ensure!(
-            matches!(status, 200 | 409),
-            "{url} answers {status}: {body}"
-        );
-        Ok(())
-    }
-
-    /// Asks by plain HTTP.
-    async fn ask(&self, method: &str, url: &str, body: &str) -> Result<(u16, String)> {
-        let url = Url::parse(url)?;
-        let request = self.request(&format!("{method} {}", url.path), body);
-        let socket = TcpSocket::new_v4()?;
-        socket.bind((self.address, 0).into())?;
-        let mut stream = timeout(ANSWER, socket.connect(url.server)).await??;
-        exchange(&mut stream, &request).await
-    }
-}
-
-/// Returns the status and the body of the answer.
-async fn exchange(
-    stream: &mut (impl AsyncRead + AsyncWrite + Unpin),
-    request: &str,
-) -> Result<(u16, String)> {
-    let mut answer = String::new();
-    stream.write_all(request.as_bytes()).await?;
-    stream.flush().await?;
-    timeout(ANSWER, stream.read_to_string(&mut answer)).await??;
-    let (head, body) = answer.split_once("\r\n\r\n").context("no HTTP answer")?;
-    let status = head.split(' ').nth(1).context("no status")?;
-    Ok((status.parse()?, body.to_owned()))
-}
-
-/// The rest of the first word that begins with a name.
-fn value<'a>(words: &'a [String], name: &str) -> Result<&'a str> {
-    let found = words.iter().find_map(|word| word.strip_prefix(name));
-    found.with_context(|| format!("its system is given no {name}"))
-}
-
 /// Servers that start together must not stay in step.
 fn roughly(time: Duration) -> Duration {
     time.mul_f32(0.75 + rand::random::<f32>() / 2.0)
-}
-
-fn random_id() -> String {
-    Uuid::from_u128(rand::random()).simple().to_string()
 }

@@ -28,7 +28,19 @@ pub enum BmcVerb {
     ///
     /// The password goes only to the host key that was accepted.
     Ssh(super::bmc_ssh::SshOptions),
-    /// Forget the BMCs of machines, and their passwords.
+    /// Give each BMC a new password of its own, which Muster generates and keeps.
+    ///
+    /// This needs Redfish. It also passes a BMC's demand to change its factory password.
+    RotatePassword(super::power::PowerTargets),
+    /// Print the password of a BMC. This is recorded in the audit log.
+    Password {
+        /// Name, UUID, MAC or IP address of the machine.
+        machine: String,
+        /// List all passwords that Muster keeps for the machine.
+        #[arg(long)]
+        all: bool,
+    },
+    /// Forget the BMCs of machines, and the passwords that you have given.
     Unset(Targets),
 }
 
@@ -79,6 +91,10 @@ pub async fn run(context: &Context, verb: BmcVerb) -> Result<(), Error> {
         BmcVerb::Set(options) => set(context, options).await,
         BmcVerb::Check(options) => super::bmc_check::run(context, options).await,
         BmcVerb::Ssh(options) => super::bmc_ssh::run(context, options).await,
+        BmcVerb::RotatePassword(targets) => super::bmc_password::rotate(context, &targets).await,
+        BmcVerb::Password { machine, all } => {
+            super::bmc_password::show(context, &machine, all).await
+        }
         BmcVerb::Unset(targets) => unset(context, &targets).await,
     }
 }
@@ -151,6 +167,10 @@ async fn set(context: &Context, options: SetOptions) -> Result<(), Error> {
     }
     if let Some(problem) = &tried.power.problem {
         eprintln!("muster: warning: the BMC is stored, but cannot be used yet: {problem}");
+    } else if tried.power.uses_earlier_password {
+        eprintln!(
+            "muster: warning: the BMC refuses this password, so Muster goes on with the one that works"
+        );
     }
     if context.printer.for_programs() {
         return context.printer.object(&json);

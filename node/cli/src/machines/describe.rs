@@ -277,7 +277,14 @@ fn power(power: &Power) -> String {
     let bios = power
         .has_unwanted_bios
         .then(|| super::power::UNWANTED_BIOS.to_owned());
-    sentence([Some(state), action, bios].into_iter().flatten())
+    let password = match &power.password_generated_at {
+        _ if power.is_password_in_doubt => {
+            Some("its BMC may have the old or the new password".to_owned())
+        }
+        Some(at) => Some(format!("BMC password generated {}", ago(at))),
+        None => None,
+    };
+    sentence([Some(state), action, bios, password].into_iter().flatten())
 }
 
 fn health(health: &MachineHealth) -> String {

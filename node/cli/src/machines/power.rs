@@ -98,6 +98,18 @@ pub struct PowerTargets {
 }
 
 impl PowerTargets {
+    /// An action that destroys data needs a terminal or --yes, also for named machines.
+    pub fn require_yes(&self, verb: &str) -> Result<(), Error> {
+        let Targets { machines, consent } = &self.targets;
+        match machines.keys.is_empty() || consent.asks() {
+            true => Ok(()),
+            false => consent.require(format!(
+                "this will {verb} {}",
+                confirm::some_of(&machines.keys)
+            )),
+        }
+    }
+
     /// Requests an action that can shut down an OS, and waits. Named machines are done one after the other, until one
     /// fails. `verb` completes the sentence "this will … web1". `for_all` gets the limit and the name of the batch.
     pub async fn request<B, T: Clone + Serialize>(

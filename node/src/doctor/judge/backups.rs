@@ -23,7 +23,12 @@ fn coverage(site: &Site) -> Option<Finding> {
         .iter()
         .filter(|node| node.backups.is_some())
         .count();
+    let has_only_copy = scheduled == 0 && site.machines.has_generated_passwords;
     let (finding, meaning) = match scheduled {
+        0 if has_only_copy => (
+            "no node makes scheduled backups, and Muster has the only copy of BMC passwords",
+            "unless you make backups yourself, nobody can log in to these BMCs after the loss of all nodes",
+        ),
         0 => (
             "no node makes scheduled backups",
             "unless you make backups yourself, nothing can be restored after a mistake or the loss of all nodes",
@@ -35,7 +40,12 @@ fn coverage(site: &Site) -> Option<Finding> {
         _ => return None,
     };
     let next = "set MUSTER_BACKUP_DIR and MUSTER_BACKUP_PASSPHRASE_FILE on all nodes; see docs/operate/backup.md";
-    Some(found(Severity::Note, CHECK, finding, meaning, next))
+    let severity = if has_only_copy {
+        Severity::Warning
+    } else {
+        Severity::Note
+    };
+    Some(found(severity, CHECK, finding, meaning, next))
 }
 
 fn of_node(node: &Node) -> Option<Finding> {

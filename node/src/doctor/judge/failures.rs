@@ -51,6 +51,14 @@ const FLASH: FailureKind = FailureKind {
     next: "when its BMC shows no running update, run `muster machines power cancel NAME --flash-ended`",
 };
 
+const PASSWORD: FailureKind = FailureKind {
+    check: "power",
+    one: "the BMC of machine `NAME` may have its old or its new password",
+    several: "BMCs may have their old or their new password",
+    meaning: "Muster keeps both, and its next login tells which one works",
+    next: "when the BMC can be reached, run `muster machines power status NAME`",
+};
+
 const CONSOLE: FailureKind = FailureKind {
     check: "power",
     one: "the serial console of `NAME` cannot be opened",
@@ -75,6 +83,7 @@ pub fn findings(facts: &Machines) -> Vec<Finding> {
         STALLED_BOOT.findings(without_reason(&facts.stalled)),
         POWER_ACTION.findings(facts.failed_power_actions.clone()),
         FLASH.findings(without_reason(&facts.flashes_in_doubt)),
+        PASSWORD.findings(without_reason(&facts.passwords_in_doubt)),
         CONSOLE.findings(facts.consoles.clone()),
         RELEASE.findings(facts.failed_releases.clone()),
     ]

@@ -60,6 +60,9 @@ impl Rules {
             | Verb::Secrets
             | Verb::Admin
             | Verb::Firmware
+            | Verb::Raid
+            | Verb::RotatePassword
+            | Verb::ReadPassword
             | Verb::Claim => false,
         };
         is_for_holders && self.allow(Verb::Claim, &pool)

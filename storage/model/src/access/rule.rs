@@ -31,7 +31,8 @@ pub enum Verb {
     Render,
     /// Read its secrets.
     Secrets,
-    /// Everything, also requests to nodes, and the tokens of other users. It includes `power`, `run`, `console` and `firmware` only on the kind `*`.
+    /// Everything, also requests to nodes, and the tokens of other users. It includes `power`, `run`, `console`, `firmware`, `raid`,
+    /// `rotate_password` and `read_password` only on the kind `*`.
     Admin,
     /// Power it on and off, and set its BMC.
     Power,
@@ -44,11 +45,17 @@ pub enum Verb {
     Console,
     /// Read and apply its BIOS settings, and update its firmware. This includes the restarts that these need.
     Firmware,
+    /// Read and create its RAID volumes. This includes the restarts that these need. With `install`, also delete volumes.
+    Raid,
+    /// Give its BMC a new password.
+    RotatePassword,
+    /// Read the password of its BMC.
+    ReadPassword,
 }
 
 impl Verb {
     /// Every verb.
-    pub const ALL: [Self; 13] = [
+    pub const ALL: [Self; 16] = [
         Self::Read,
         Self::Use,
         Self::Write,
@@ -62,6 +69,9 @@ impl Verb {
         Self::Claim,
         Self::Console,
         Self::Firmware,
+        Self::Raid,
+        Self::RotatePassword,
+        Self::ReadPassword,
     ];
 
     /// Its word in rules.
@@ -80,6 +90,9 @@ impl Verb {
             Self::Claim => "claim",
             Self::Console => "console",
             Self::Firmware => "firmware",
+            Self::Raid => "raid",
+            Self::RotatePassword => "rotate_password",
+            Self::ReadPassword => "read_password",
         }
     }
 
@@ -87,6 +100,8 @@ impl Verb {
     pub fn of_action(action: PowerAction) -> Self {
         match action {
             PowerAction::Bios | PowerAction::Firmware => Self::Firmware,
+            PowerAction::Raid => Self::Raid,
+            PowerAction::Password => Self::RotatePassword,
             _ => Self::Power,
         }
     }
@@ -175,9 +190,13 @@ impl Rule {
         let is_named =
             |own: Verb| own == Verb::Admin || self.kinds.iter().any(|word| scope.is_called(word));
         let is_meant = |own: Verb| match verb {
-            Verb::Power | Verb::Run | Verb::Console | Verb::Firmware => {
-                own == verb || self.kinds.iter().any(|it| it == "*")
-            }
+            Verb::Power
+            | Verb::Run
+            | Verb::Console
+            | Verb::Firmware
+            | Verb::Raid
+            | Verb::RotatePassword
+            | Verb::ReadPassword => own == verb || self.kinds.iter().any(|it| it == "*"),
             Verb::Claim => scope == Scope::POOLS,
             Verb::Write | Verb::Delete if must_be_named => is_named(own),
             Verb::Use | Verb::Write | Verb::Delete if is_driver => is_named(own),

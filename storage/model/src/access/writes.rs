@@ -240,7 +240,11 @@ impl<'a> Check<'a> {
                         match change {
                             BmcChange::Firmware(update) => self
                                 .names(&Reference::needed(ObjectKind::Artifact, &update.artifact)),
-                            BmcChange::Bios(_) | BmcChange::VirtualMedia => Ok(()),
+                            BmcChange::Raid(raid) if raid.may_erase => rights.require_by_rule(
+                                Verb::Install,
+                                &Target::machine(self.machine(machine)?),
+                            ),
+                            _ => Ok(()),
                         }
                     }
                     PowerCommand::ConfirmFlashEnded { machine } => {

@@ -99,6 +99,31 @@ pub enum PowerCommand {
         /// The machine.
         machine: Uuid,
     },
+    /// Lets one node log in to a BMC that has refused logins. Since schema 9, as are the next two.
+    ReserveLogins {
+        /// The machine.
+        machine: Uuid,
+        /// The refusals that the node knows of. If there are others, it gets no reservation.
+        known: crate::RefusedLogins,
+    },
+    /// Replaces a kept password with the same one, encrypted by a newer key.
+    ResealPassword {
+        /// The machine.
+        machine: Uuid,
+        /// The id of the password.
+        id: Sha256,
+        /// Its new form.
+        sealed: Sealed,
+    },
+    /// Gives a machine that has no MAC those that its BMC lists.
+    SawMacs {
+        /// The machine.
+        machine: Uuid,
+        /// The address of its BMC. A reading of an earlier address is ignored.
+        address: String,
+        /// The MACs.
+        macs: Vec<Mac>,
+    },
 }
 
 impl PowerCommand {

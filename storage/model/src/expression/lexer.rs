@@ -76,6 +76,7 @@ impl<'a> Lexer<'a> {
                 ("machine", "name") => Ok(Variable::MachineName),
                 ("machine", "has_agent") => Ok(Variable::HasAgent),
                 ("machine", "has_controller") => Ok(Variable::HasController),
+                ("machine", "has_os") => Ok(Variable::HasOs),
                 ("machine", "labels") => Ok(Variable::Label(self.member()?.to_owned())),
                 ("job", "failed") => Ok(Variable::JobFailed),
                 (_, second) => unknown(&format!("{first}.{second}")),

@@ -51,6 +51,7 @@ fn placeholder(text: &str) -> Result<Option<(Variable, &str)>, String> {
         Variable::Output(_)
         | Variable::HasAgent
         | Variable::HasController
+        | Variable::HasOs
         | Variable::JobFailed => Err(format!(
             "{variable} is not known at the order; ask for it in `when`"
         )),

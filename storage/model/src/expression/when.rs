@@ -26,7 +26,7 @@ const LENGTH_MAX: usize = 1000;
 const DEPTH_MAX: usize = 32;
 
 /// What can be asked for, for people.
-const VARIABLES: &str = "write params.NAME, outputs.NAME, machine.name, machine.labels.NAME, machine.has_controller, machine.has_agent or job.failed, and texts in quotes";
+const VARIABLES: &str = "write params.NAME, outputs.NAME, machine.name, machine.labels.NAME, machine.has_controller, machine.has_agent, machine.has_os or job.failed, and texts in quotes";
 
 /// The texts that count as false.
 const FALSE: [&str; 6] = ["", "false", "no", "off", "0", "{}"];

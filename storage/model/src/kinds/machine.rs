@@ -29,7 +29,8 @@ pub struct Machine {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(extend("examples" = ["Top of rack 1"]))]
     pub description: Option<String>,
-    /// The MACs of its NICs, at least one. A MAC belongs to one machine only.
+    /// The MACs of its NICs, at least one. A MAC belongs to one machine only. With a `bmc` the list can be empty: the machine
+    /// then keeps the MACs that it has, or gets them when it first boots.
     #[schemars(extend("examples" = [["52:54:00:00:00:50"]]))]
     pub macs: Vec<Mac>,
     /// Name of the bootenv that it boots. `local` is its own disk.
@@ -219,8 +220,7 @@ impl Kind for Machine {
                 .then(|| invalid("name", "a machine's name must not be a MAC or a UUID")),
             name.contains('/')
                 .then(|| invalid("name", "a machine's name must not contain `/`")),
-            self.macs
-                .is_empty()
+            (self.macs.is_empty() && !state.may_lack_macs(self))
                 .then(|| invalid("macs", "a machine needs at least one MAC")),
         ];
         let cards = self.macs.iter().filter_map(|mac| {

@@ -9,8 +9,10 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::{HelpGroup, Kind, ObjectKind, Reference, Task};
+use crate::Feature;
 use crate::command::Rejection;
-use crate::expression::{Selector, SelectorSyntax, When, check_placeholders};
+use crate::compat::kept_by_put;
+use crate::expression::{Selector, SelectorSyntax, Variable, When, check_placeholders};
 use crate::records::{FirmwareUpdate, Job, PowerAction};
 use crate::rules::{against_labels, check_name, check_timeout, invalid};
 use crate::state::State;
@@ -33,10 +35,18 @@ pub struct Workflow {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(extend("examples" = [[{"task": "hello"}]]))]
     pub always: Vec<WorkflowStep>,
+    /// A job of this workflow restarts machines through their BMCs, as with `--power`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[schemars(extend("examples" = [true]), transform = kept_by_put)]
+    pub through_bmc: bool,
+    /// A job of this workflow goes on without the machines that fail, however many they are.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[schemars(extend("examples" = [true]), transform = kept_by_put)]
+    pub independent: bool,
 }
 
-/// One step. It has one of `task`, `workflow`, `install`, `boot`, `reboot`, `power`, `bios`, `firmware` and `approve`. In place of a name,
-/// `$NAME` takes the value of a param; an empty one leaves the step out.
+/// One step. It has one of `task`, `workflow`, `install`, `boot`, `reboot`, `power`, `bios`, `firmware`, `bmc_password`, `raid`
+/// and `approve`. In place of a name, `$NAME` takes the value of a param; an empty one leaves the step out.
 ///
 /// With `on`, `one` or `at_once` it is a group: it begins when all machines have done the steps before it, and the
 /// steps after it wait for it. Inside a step with `at_once` there are no further groups.
@@ -74,6 +84,14 @@ pub struct WorkflowStep {
     /// Updates firmware through the machine's BMC, and restarts the machine if the update needs it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub firmware: Option<FirmwareUpdate>,
+    /// Gives the machine's BMC a password that Muster generates, unless it has one.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[schemars(extend("examples" = [true]))]
+    pub bmc_password: bool,
+    /// Creates the volumes of the machine's param `raid-volumes`. It deletes none.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[schemars(extend("examples" = [true]))]
+    pub raid: bool,
     /// Waits until a person says yes to this question.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schemars(extend("examples" = ["Is the backup done?"]))]
@@ -131,8 +149,19 @@ impl WorkflowStep {
             )
     }
 
-    fn against(&self, at: &str, syntax: SelectorSyntax) -> Vec<Rejection> {
+    fn against(&self, at: &str, state: &State) -> Vec<Rejection> {
+        let (syntax, is_current) = (
+            state.selector_syntax(),
+            state.supports(Feature::TakeOverSteps),
+        );
+        let newer = if is_current {
+            ", bmc_password, raid"
+        } else {
+            ""
+        };
         let built_in = [
+            self.bmc_password,
+            self.raid,
             self.reboot,
             self.bios,
             self.power.is_some(),
@@ -143,7 +172,10 @@ impl WorkflowStep {
         let timeout = format!("{at}.timeout_secs");
         let found = [
             (count != 1).then(|| {
-                invalid(at, "must have exactly one of task, workflow, install, boot, reboot, power, bios, firmware and approve")
+                invalid(at, &format!("must have exactly one of task, workflow, install, boot, reboot, power, bios, firmware{newer} and approve"))
+            }),
+            (!is_current && self.asks_for_os()).then(|| {
+                invalid(&format!("{at}.when"), "`machine.has_os` needs a finalized upgrade; run `muster cluster finalize`")
             }),
             self.check_at_once().err().map(|why| invalid(&format!("{at}.at_once"), &why)),
             self.power.is_some_and(|action| !action.is_plain()).then(|| {
@@ -168,6 +200,16 @@ impl WorkflowStep {
             .flatten()
             .chain(texts)
             .collect()
+    }
+
+    fn asks_for_os(&self) -> bool {
+        let of_delegate = self
+            .delegate_to
+            .as_ref()
+            .and_then(|to| to.delegation().when);
+        let conditions = self.when.iter().chain(&of_delegate);
+        let mut parsed = conditions.filter_map(|text| When::parse(text).ok());
+        parsed.any(|when| when.asks(&|variable| *variable == Variable::HasOs))
     }
 
     fn check_at_once(&self) -> Result<(), String> {
@@ -273,7 +315,7 @@ impl Kind for Workflow {
         for (field, steps) in [("steps", &self.steps), ("always", &self.always)] {
             for (number, step) in steps.iter().enumerate() {
                 let at = format!("{field}[{number}]");
-                found.extend(step.against(&at, state.selector_syntax()));
+                found.extend(step.against(&at, state));
                 let secure = step.params.keys().filter(|it| state.is_secure(it));
                 found.extend(secure.map(|name| {
                     let why = "is secure, and a workflow is not; set it on a profile, or give it with the order";

@@ -7,7 +7,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use crate::Revision;
+use crate::{KeptPassword, RaidChange, Revision};
 
 /// BIOS settings, by the vendor's names.
 pub type BiosSettings = BTreeMap<String, Value>;
@@ -25,6 +25,12 @@ pub enum BmcChange {
     Firmware(FirmwareUpdate),
     /// Boots the machine once from its iPXE ISO.
     VirtualMedia,
+    /// Gives the BMC a new password that Muster generates. Since schema 9, as are the next two.
+    NewPassword,
+    /// The same, unless it has such a password.
+    OwnPassword,
+    /// Creates and deletes RAID volumes.
+    Raid(RaidChange),
 }
 
 /// An update of the firmware of one component.
@@ -53,6 +59,12 @@ pub enum ChangeNote {
     FlashEnded,
     /// The component had this version before its update. Since schema 8.
     FormerVersion(String),
+    /// The BMC is about to get this password. Since schema 9, as are the next two.
+    SendsPassword(Box<KeptPassword>),
+    /// The BMC is about to get the first of so many changes of volumes.
+    SendsVolumeChange(u32),
+    /// The data of volumes or drives is about to be lost. Each has its WWNs and serials.
+    Erases(Vec<Vec<String>>),
 }
 
 /// What a failed or cancelled power action may have left behind. Since schema 8.
@@ -74,12 +86,18 @@ pub struct Cleanup {
     /// Whether it has failed once. It is then tried again before each action that could apply the settings.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_failed: bool,
+    /// Whether a job for a RAID volume may be waiting for a restart. Since schema 9.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub raid: bool,
+    /// Whether the BMC may still be working on a request of that action. Since schema 9.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_in_doubt: bool,
 }
 
 impl Cleanup {
     /// Whether there is anything to do.
     pub fn is_needed(&self) -> bool {
-        !self.bios.is_empty() || self.media || self.power_on
+        !self.bios.is_empty() || self.media || self.raid || self.power_on
     }
 }
 
@@ -109,6 +127,9 @@ impl fmt::Display for BmcChange {
             }
             Self::Firmware(update) => write!(f, "{update}"),
             Self::VirtualMedia => f.write_str("from virtual media"),
+            Self::NewPassword => f.write_str("a new password"),
+            Self::OwnPassword => f.write_str("a password of its own"),
+            Self::Raid(change) => write!(f, "{change}"),
         }
     }
 }

@@ -177,7 +177,7 @@ impl DiskState {
         };
     }
 
-    fn is_in_use(&self) -> bool {
+    pub(crate) fn is_in_use(&self) -> bool {
         !matches!(self.contents, DiskContents::Unknown | DiskContents::Erased)
     }
 }
@@ -407,6 +407,28 @@ impl Lifecycle {
         }
         if self.covers_unnamed(hardware, |serial| self.is_erased(serial)) {
             self.disk = erased;
+        }
+    }
+
+    /// The RAID volumes that are these disks may be deleted. The unnamed disk may be one of them.
+    pub fn doubt_volumes(&mut self, serials: &[String], at: Timestamp) {
+        let named = self
+            .disks
+            .iter_mut()
+            .filter(|(serial, _)| serials.contains(serial));
+        for disk in named.map(|(_, disk)| disk).chain([&mut self.disk]) {
+            if disk.is_in_use() {
+                *disk = disk.started(None, at);
+            }
+        }
+    }
+
+    /// These volumes are deleted. That erases nothing, so what their drives have is unknown.
+    pub fn lose_volumes(&mut self, serials: &[String], hardware: Option<&Hardware>) {
+        let is_lost = |serial: &str| serials.iter().any(|lost| lost == serial);
+        self.disks.retain(|serial, _| !is_lost(serial));
+        if self.covers_unnamed(hardware, is_lost) {
+            self.disk = DiskState::default();
         }
     }
 

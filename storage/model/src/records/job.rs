@@ -39,6 +39,9 @@ pub struct Job {
     pub sealed: BTreeMap<String, Sealed>,
     /// How many machines may fail before it pauses.
     pub tolerate: u32,
+    /// Whether a machine that does not answer fails, and does not pause the job. Since schema 9.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_independent: bool,
     /// Whether `install` and `boot` restart machines by their controllers.
     pub power: bool,
     /// When it was ordered.
@@ -162,6 +165,10 @@ pub enum Work {
     Firmware(Box<FirmwareUpdate>),
     /// Applies the wanted BIOS settings. Since schema 8.
     Bios,
+    /// Gives the BMC a generated password, unless it has one. Since schema 9, as is the next.
+    BmcPassword,
+    /// Creates the wanted RAID volumes.
+    Raid,
 }
 
 /// How far a job has come.
@@ -363,7 +370,9 @@ impl Job {
     /// Whether a step takes the machine out of service.
     pub fn disrupts(&self, step: usize) -> bool {
         match self.work(step) {
-            None | Some(Work::Approve(_) | Work::Power(PowerAction::On)) => false,
+            None | Some(Work::Approve(_) | Work::BmcPassword | Work::Power(PowerAction::On)) => {
+                false
+            }
             Some(Work::Task(_)) => self.task(step).is_some_and(|it| it.destroys || it.reboots),
             Some(_) => true,
         }
@@ -380,6 +389,8 @@ impl Job {
             Work::Power(action) => Some(*action),
             Work::Bios => Some(PowerAction::Bios),
             Work::Firmware(_) => Some(PowerAction::Firmware),
+            Work::BmcPassword => Some(PowerAction::Password),
+            Work::Raid => Some(PowerAction::Raid),
             Work::Boot(bootenv) if bootenv == LOCAL => self.power.then_some(PowerAction::Cycle),
             Work::Install(_) | Work::Boot(_) => self.power.then_some(PowerAction::Netboot),
             Work::Task(_) | Work::Reboot | Work::Approve(_) => None,
@@ -394,6 +405,16 @@ impl Block {
     }
 }
 
+impl Work {
+    /// Whether it is one power action, and nothing else.
+    pub fn is_power_action(&self) -> bool {
+        matches!(
+            self,
+            Self::Power(_) | Self::Bios | Self::Firmware(_) | Self::BmcPassword | Self::Raid
+        )
+    }
+}
+
 impl fmt::Display for Work {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
@@ -402,6 +423,8 @@ impl fmt::Display for Work {
             Self::Boot(bootenv) => write!(f, "boot {bootenv}"),
             Self::Firmware(update) => write!(f, "firmware {update}"),
             Self::Bios => f.write_str("bios"),
+            Self::BmcPassword => f.write_str("bmc_password"),
+            Self::Raid => f.write_str("raid"),
             Self::Reboot => f.write_str("reboot"),
             Self::Power(action) => write!(f, "power {action}"),
             Self::Approve(question) => write!(f, "approve: {question}"),

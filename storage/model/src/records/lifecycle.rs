@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
-use crate::{Actor, Bmc, DiskState, Mac, Machine, Revision, Sealed, Timestamp};
+use crate::{Actor, Bmc, DiskState, KeptPassword, Mac, Machine, Revision, Sealed, Timestamp};
 
 /// What is on the disks of a machine, and whether it is in service.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -75,13 +75,17 @@ pub struct DeletedMachine {
     pub sealed: BTreeMap<String, Sealed>,
     /// Its BMC, with the password.
     pub bmc: Option<Box<Bmc>>,
+    /// The passwords that were kept for its BMC. Since schema 9.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub bmc_passwords: Vec<KeptPassword>,
 }
 
 impl DeletedMachine {
     /// Its encrypted values.
     pub fn secrets(&self) -> impl Iterator<Item = &Sealed> {
         let password = self.bmc.iter().flat_map(|bmc| &bmc.password_sealed);
-        self.sealed.values().chain(password)
+        let kept = self.bmc_passwords.iter().filter_map(KeptPassword::sealed);
+        self.sealed.values().chain(password).chain(kept)
     }
 
     /// Whether a machine has its UUID or one of its MACs.

@@ -9,7 +9,9 @@ use uuid::Uuid;
 use super::bmc_change::BmcChange;
 use super::hardware::{is_same_uuid, real_serial, real_uuid};
 use crate::command::Actor;
-use crate::{Cleanup, Ended, NodeId, Revision, Timestamp};
+use crate::{
+    Bmc, Cleanup, Ended, KeptPassword, LoginOutcome, NodeId, RefusedLogins, Revision, Timestamp,
+};
 
 /// What the cluster knows of the power of a machine that has a controller.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -38,6 +40,13 @@ pub struct Power {
     /// What the leader still has to undo. Since schema 8.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cleanup: Option<Cleanup>,
+    /// The passwords to try, in this order. Without one for its BMC, the machine's own is used. Since schema 9, as is
+    /// the next field.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub passwords: Vec<KeptPassword>,
+    /// The logins that were refused lately.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub refused_logins: Option<RefusedLogins>,
 }
 
 /// Whether a machine is on.
@@ -121,6 +130,12 @@ pub struct PowerOrder {
     /// Whether it has stopped a running machine that it means to start again.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_powered_off: bool,
+    /// How many changes of volumes were left when the last one was sent. Since schema 9, as is the next field.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub volume_changes_left: Option<u32>,
+    /// The serials of the machine's disks whose volumes it deletes.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub lost_disks: Vec<String>,
 }
 
 /// The orders of one command for many machines.
@@ -159,13 +174,19 @@ pub enum PowerAction {
     /// Ejects the virtual media of an install that has ended.
     #[schemars(skip)]
     Eject,
+    /// Changes the password of the BMC.
+    #[schemars(skip)]
+    Password,
+    /// Creates and deletes RAID volumes.
+    #[schemars(skip)]
+    Raid,
 }
 
 /// What is sent to a controller. An order never goes back to an earlier step.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum PowerStep {
-    /// BIOS settings or virtual media. May be repeated. Since schema 7, as are the next two.
+    /// BIOS settings, virtual media, a password or a volume. May be repeated. Since schema 7, as are the next two.
     Configure,
     /// The start of a firmware update. Is never repeated.
     Flash,
@@ -223,6 +244,9 @@ pub struct Reading {
     pub identity: BmcIdentity,
     /// Why it cannot be used now.
     pub problem: Option<BmcProblem>,
+    /// What became of the logins. Since schema 9.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub login: Option<Box<LoginOutcome>>,
 }
 
 impl Turn {
@@ -254,7 +278,18 @@ impl PowerAction {
 
     /// Whether its name is all that a request needs.
     pub fn is_plain(self) -> bool {
-        !matches!(self, Self::Bios | Self::Firmware | Self::Eject)
+        self != Self::Eject && self.service().is_none()
+    }
+
+    /// What it gives a machine, if nothing else may use the machine meanwhile.
+    pub fn service(self) -> Option<&'static str> {
+        match self {
+            Self::Bios => Some("BIOS settings"),
+            Self::Firmware => Some("firmware"),
+            Self::Password => Some("a new BMC password"),
+            Self::Raid => Some("RAID volumes"),
+            _ => None,
+        }
     }
 }
 
@@ -272,14 +307,33 @@ impl BmcChange {
             Self::Bios(_) => PowerAction::Bios,
             Self::Firmware(_) => PowerAction::Firmware,
             Self::VirtualMedia => PowerAction::Netboot,
+            Self::NewPassword | Self::OwnPassword => PowerAction::Password,
+            Self::Raid(_) => PowerAction::Raid,
         }
     }
 }
 
+impl Cleanup {
+    /// Whether an order gives each setting that may be pending a value of its own.
+    pub fn is_overruled_by(&self, order: &PowerOrder) -> bool {
+        let Some(BmcChange::Bios(wanted)) = order.change.as_deref() else {
+            return false;
+        };
+        !self.raid && self.bios.keys().all(|name| wanted.contains_key(name))
+    }
+}
+
 impl PowerOrder {
-    /// Whether it gives each of these BIOS settings a value of its own.
-    pub fn sets_all(&self, settings: &crate::BiosSettings) -> bool {
-        matches!(self.change.as_deref(), Some(BmcChange::Bios(wanted)) if settings.keys().all(|name| wanted.contains_key(name)))
+    /// Whether it may have been cancelled while the BMC worked on a change of settings or volumes.
+    pub fn may_be_unanswered(&self) -> bool {
+        self.phase == PowerPhase::Cancelled
+            && self.step == Some(PowerStep::Configure)
+            && self.task.is_none()
+    }
+
+    /// Whether it may delete RAID volumes.
+    pub fn may_erase(&self) -> bool {
+        matches!(self.change.as_deref(), Some(BmcChange::Raid(raid)) if raid.may_erase)
     }
 
     /// Its action and its change, for the audit log.
@@ -295,6 +349,23 @@ impl Power {
     /// Whether a firmware update may still run that no node follows. Only a person ends this.
     pub fn has_flash_in_doubt(&self) -> bool {
         self.may_flash && self.open_order().is_none()
+    }
+
+    /// The kept passwords that may be sent to this BMC, in the order in which to try them.
+    pub fn passwords_for<'a>(&'a self, bmc: &'a Bmc) -> impl Iterator<Item = &'a KeptPassword> {
+        self.passwords.iter().filter(|kept| kept.is_for(bmc))
+    }
+
+    /// Whether the password of its BMC is being changed. Other logins wait meanwhile.
+    pub fn changes_password(&self) -> bool {
+        self.open_order()
+            .is_some_and(|order| order.action == PowerAction::Password)
+    }
+
+    /// Whether the last login was refused, or the BMC lacks a permission.
+    pub fn has_login_problem(&self) -> bool {
+        let problem = self.problem.as_ref();
+        problem.is_some_and(|problem| problem.cause == BmcCause::Login)
     }
 
     /// Its order, if that has not ended.
@@ -313,7 +384,8 @@ impl Power {
             .filter(|cleanup| {
                 !cleanup.has_failed
                     || self.open_order().is_some_and(|order| {
-                        order.action != PowerAction::Eject && !order.sets_all(&cleanup.bios)
+                        !matches!(order.action, PowerAction::Eject | PowerAction::Password)
+                            && !cleanup.is_overruled_by(order)
                     })
             })
     }
@@ -397,6 +469,6 @@ impl fmt::Display for BmcIdentity {
 }
 
 words!(PowerState: On = "on", Off = "off");
-words!(PowerAction: On = "on", Off = "off", Cycle = "cycle", Reset = "reset", Netboot = "netboot", Shutdown = "shutdown", Bios = "bios", Firmware = "firmware", Eject = "eject");
+words!(PowerAction: On = "on", Off = "off", Cycle = "cycle", Reset = "reset", Netboot = "netboot", Shutdown = "shutdown", Bios = "bios", Firmware = "firmware", Eject = "eject", Password = "password", Raid = "raid");
 words!(PowerPhase: Waiting = "waiting", Running = "running", Done = "done", Failed = "failed", Unknown = "unknown", Cancelled = "cancelled");
 words!(BmcCause: Unreachable = "unreachable", Certificate = "certificate", Login = "login", Identity = "identity", Answer = "answer");

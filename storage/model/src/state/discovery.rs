@@ -317,6 +317,9 @@ impl State {
         );
         self.note_inventory(machine);
         self.changed(context, Action::Updated, Subject::Hardware(machine));
+        if self.supports(Feature::TakeOverSteps) {
+            self.follow_order(context, machine);
+        }
         Ok(())
     }
 

@@ -9,6 +9,9 @@ mod cleanup;
 mod drivers;
 mod health;
 mod identity;
+mod macs;
+mod passwords;
+mod raid;
 mod table;
 
 pub(super) use table::PowerTable;
@@ -73,6 +76,8 @@ impl State {
                 it.state,
                 it.identity.clone(),
                 it.problem.as_ref().map(|it| it.cause),
+                it.passwords.clone(),
+                it.refused_logins,
             )
         };
         let known = self.power_or_blank(reading.machine);
@@ -111,7 +116,10 @@ impl State {
                     self.store_health(context, *node, reading);
                 }
             }
-            PowerCommand::Forget { machine } => self.forget_controller(context, *machine),
+            PowerCommand::Forget { machine } => {
+                self.forget_controller(context, *machine);
+                self.try_given_password(context, *machine);
+            }
             PowerCommand::Resume => self.set_paused(false),
             PowerCommand::Change {
                 machine,
@@ -128,6 +136,19 @@ impl State {
             PowerCommand::ConfirmFlashEnded { machine } => {
                 self.confirm_flash_ended(context, *machine)?
             }
+            PowerCommand::ReserveLogins { machine, known } => {
+                self.reserve_logins(context, *machine, *known)?
+            }
+            PowerCommand::ResealPassword {
+                machine,
+                id,
+                sealed,
+            } => self.reseal_password(context, *machine, *id, sealed)?,
+            PowerCommand::SawMacs {
+                machine,
+                address,
+                macs,
+            } => self.take_macs(context, *machine, address, macs)?,
         }
         Ok(Effect::Done)
     }
@@ -346,6 +367,9 @@ impl State {
                 why: why.clone(),
             }),
         );
+        if phase == PowerPhase::Done {
+            self.finish_volume_loss(machine, &order.lost_disks);
+        }
         self.plan_cleanup(&mut power);
         self.write_power(context, power);
         match phase {
@@ -514,26 +538,14 @@ impl State {
             machine,
             &format!("the {} of the machine was changed", self.bmc_word()),
         );
-        let Power {
-            order,
-            turn,
-            may_flash,
-            has_media,
-            cleanup,
-            ..
-        } = self.power_or_blank(machine);
-        self.write_power(
-            context,
-            Power {
-                machine,
-                order,
-                turn,
-                may_flash,
-                has_media,
-                cleanup,
-                ..Power::default()
-            },
-        );
+        let power = Power {
+            state: None,
+            seen_at: None,
+            identity: BmcIdentity::default(),
+            problem: None,
+            ..self.power_or_blank(machine)
+        };
+        self.write_power(context, power);
     }
 
     /// Keeps a restored cluster from acting. What its backup says about machines may be old.
@@ -576,6 +588,9 @@ impl State {
             .and_then(|it| it.bmc.as_ref());
         if bmc.is_none_or(|it| it.address != reading.address) {
             return power;
+        }
+        if let Some(outcome) = &reading.login {
+            self.note_logins(&mut power, outcome);
         }
         let stranger = reading
             .state
@@ -641,5 +656,7 @@ fn new_order(context: Context<'_>, action: PowerAction) -> PowerOrder {
         task: None,
         former_version: None,
         has_powered_off: false,
+        volume_changes_left: None,
+        lost_disks: Vec::new(),
     }
 }

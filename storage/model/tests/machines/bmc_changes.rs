@@ -16,7 +16,7 @@ fn image() -> Value {
     json!({"artifact": "k", "component": "bios", "version": "2"})
 }
 
-fn change(machine: Uuid, change: Value) -> PowerCommand {
+pub(super) fn change(machine: Uuid, change: Value) -> PowerCommand {
     PowerCommand::Change {
         machine,
         change: serde_json::from_value(change).unwrap(),
@@ -182,6 +182,35 @@ fn only_its_own_permission_allows_an_update() {
 }
 
 #[test]
+fn volumes_and_passwords_have_permissions_of_their_own() {
+    let raid =
+        |may_erase| json!({"raid": {"volumes": [], "may_erase": may_erase, "disks_with_data": []}});
+    for (verbs, wanted, is_allowed) in [
+        (json!(["admin"]), json!("new_password"), false),
+        (
+            json!(["power", "firmware", "raid"]),
+            json!("new_password"),
+            false,
+        ),
+        (json!(["rotate_password"]), json!("new_password"), true),
+        (json!(["power", "firmware", "install"]), raid(false), false),
+        (json!(["raid"]), raid(false), true),
+        (json!(["raid"]), raid(true), false),
+        (json!(["raid", "install"]), raid(true), true),
+    ] {
+        let (mut world, machine) = world();
+        world.put(
+            "role",
+            json!({"name": "r", "rules": [{"verbs": verbs, "kinds": ["machines"]}]}),
+        );
+        world.put("user", json!({"name": "ann", "roles": ["r"]}));
+        let rights = Rights::of_user(&world.state, "ann").unwrap();
+        let checked = rights.check(&world.state, &change(machine, wanted.clone()).into());
+        assert_eq!(checked.is_ok(), is_allowed, "{verbs} for {wanted}");
+    }
+}
+
+#[test]
 fn wanted_bios_settings_come_from_a_profile_and_have_no_passwords() {
     let (mut world, machine) = world();
     world.put(
@@ -202,6 +231,32 @@ fn wanted_bios_settings_come_from_a_profile_and_have_no_passwords() {
         change(machine, json!({"bios": {"SetupPassword": "x"}})),
         "may be a password",
     );
+}
+
+#[test]
+fn a_new_action_does_not_end_the_doubt_about_a_cancelled_change() {
+    let (mut world, machine) = world();
+    world.run(change(machine, json!({"bios": {"BootMode": "Legacy"}})));
+    world.take(world.node(1, machine), PowerStep::Configure);
+    world.run(PowerCommand::Cancel { machine });
+    world.run(order(machine, PowerAction::Cycle));
+    assert!(due_cleanup(&world).unwrap().is_in_doubt);
+}
+
+#[test]
+fn no_volume_is_changed_by_a_bmc_that_says_another_serial() {
+    let (mut world, machine) = world();
+    world.put("machine", json!({"name": "m1", "macs": [mac(1)], "labels": {"serial": "TAG4711"}, "bmc": bmc("10.0.1.1")}));
+    world.run(change(
+        machine,
+        json!({"raid": {"volumes": [], "may_erase": true, "disks_with_data": []}}),
+    ));
+    let take = PowerCommand::Take {
+        by: world.node(1, machine),
+        step: PowerStep::Configure,
+        identity: super::power::identity("TAG0815"),
+    };
+    world.refuses(take, "its label `serial` says another");
 }
 
 #[test]

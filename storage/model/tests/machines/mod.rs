@@ -1,6 +1,7 @@
 //! Rules of switching machines, of discovering them, of their hardware and of their jobs.
 
 mod bmc_changes;
+mod bmc_passwords;
 mod budgets;
 mod discovery;
 mod former_marks;
@@ -10,6 +11,7 @@ mod jobs;
 mod known;
 mod power;
 mod readings;
+mod without_macs;
 
 use std::fmt::Display;
 

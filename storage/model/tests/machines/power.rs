@@ -428,6 +428,7 @@ fn a_controller_with_the_serial_of_another_machine_gets_no_order() {
     );
     world.run(report(by, Failed));
     world.run(PowerCommand::Saw(vec![muster_model::Reading {
+        login: None,
         machine: m1,
         address: "10.0.1.1".into(),
         state: Some((muster_model::PowerState::On, muster_model::Timestamp(1))),

@@ -15,6 +15,7 @@ impl World {
     /// The controller of `m1` says this now.
     fn reading(&self, state: PowerState, serial: &str) -> Reading {
         Reading {
+            login: None,
             machine: self.uuid("m1"),
             address: "10.0.1.1".into(),
             state: Some((state, self.now)),

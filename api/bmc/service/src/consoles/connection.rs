@@ -17,6 +17,8 @@ use tokio_util::sync::CancellationToken;
 use super::keyboard::Keyboard;
 use super::recordings::{ConsoleId, Recordings};
 use super::ssh::SshConsole;
+use crate::login;
+use crate::readings::Findings;
 use crate::readings::{self, failed};
 
 pub const CONNECTED: &str = "muster_serial_consoles_connected";
@@ -152,12 +154,18 @@ impl Connection {
             let why = "the BMC has not answered yet; see `muster machines power status`";
             return Err(failed(why.to_owned()));
         }
-        let target = readings::target(&self.cluster, &machine)?;
-        let mut session = Session::new(target.clone());
+        let mut session = Session::new(login::for_reading(&self.cluster, &machine).await?);
         let status = session.status().await;
+        let (target, logins) = (
+            session.target().clone(),
+            Findings::of_logins(&self.cluster, &session),
+        );
         session.close().await;
+        let for_ssh = login::check_for_ssh(&self.cluster, &machine, &target);
+        readings::store(&self.cluster, vec![logins.reading(&self.cluster, &machine)]).await;
         let identity = status?.identity;
         power.check_identity(&identity)?;
+        for_ssh?;
         Ok((target, identity))
     }
 

@@ -116,6 +116,10 @@ impl Hook {
         };
         let request = self.request(Method::POST, url).header(CONTENT_LENGTH, 0);
         let answer = self.http.send(request, permit).await?;
+        // A hook may redirect after it has switched, so the state decides.
+        if answer.status.is_redirection() {
+            return Err(Unsent::Error(self.http.refused(&answer)));
+        }
         self.http.accepted(answer).map(drop)
     }
 

@@ -3,11 +3,14 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use hyper::ext::ReasonPhrase;
 use muster_bmc::order::{Permit, Unsent};
 use muster_client::{guard, outbound};
 use muster_raft::Cluster;
 use muster_site::prepare::open_secret;
-use muster_storage::model::{BmcCause, BmcProblem, DriverProtocol, Object, PowerDriver};
+use muster_storage::model::{
+    BmcCause, BmcProblem, DriverProtocol, HIDDEN, Object, PowerDriver, printable,
+};
 use parking_lot::Mutex;
 use reqwest::header::{ACCEPT, AUTHORIZATION};
 use reqwest::{Client, Method, RequestBuilder, StatusCode, Url};
@@ -34,6 +37,17 @@ pub struct Http {
 pub struct Answer {
     pub status: StatusCode,
     pub body: Vec<u8>,
+    /// The text after the status, if it is not the usual one.
+    phrase: Option<String>,
+}
+
+impl Answer {
+    /// Why Proxmox VE has refused a request. Older versions say it only in the status line.
+    fn proxmox_message(&self) -> Option<String> {
+        let body: serde_json::Value = serde_json::from_slice(&self.body).unwrap_or_default();
+        let message = body["message"].as_str().or(self.phrase.as_deref())?;
+        Some(printable(message.trim())).filter(|message| !message.is_empty())
+    }
 }
 
 impl Http {
@@ -87,7 +101,7 @@ impl Http {
             detail: self.unanswered(error),
         })?;
         if !answer.status.is_success() {
-            return Err(failed(self.refused(answer.status)));
+            return Err(failed(self.refused(&answer)));
         }
         if answer.body.len() > ANSWER_MAX {
             return Err(failed(format!(
@@ -114,16 +128,46 @@ impl Http {
     }
 
     /// The body of the answer to a step, if the step was accepted.
-    pub fn accepted(&self, Answer { status, body }: Answer) -> Result<Vec<u8>, Unsent> {
-        match status.as_u16() {
-            200..300 => Ok(body),
-            429 | 503 => Err(Unsent::Busy(self.refused(status))),
-            500.. => Err(Unsent::Error(self.refused(status))),
-            _ => Err(Unsent::Refused(failed(self.refused(status)))),
+    pub fn accepted(&self, answer: Answer) -> Result<Vec<u8>, Unsent> {
+        match answer.status.as_u16() {
+            200..300 => Ok(answer.body),
+            429 | 503 => Err(Unsent::Busy(self.refused(&answer))),
+            // Proxmox VE says this when it starts no task. Its proxy has other codes for a request in doubt.
+            500 if self.reason_in(&answer).is_some() => {
+                Err(Unsent::Refused(failed(self.refused(&answer))))
+            }
+            500.. => Err(Unsent::Error(self.refused(&answer))),
+            _ => Err(Unsent::Refused(failed(self.refused(&answer)))),
         }
     }
 
-    fn refused(&self, status: StatusCode) -> String {
+    /// The answer of a hook is never quoted: it could be a page that only the node may see.
+    fn reason_in(&self, answer: &Answer) -> Option<String> {
+        let is_quoted =
+            self.driver.protocol == DriverProtocol::Proxmox && answer.status.is_server_error();
+        let message = answer.proxmox_message().filter(|_| is_quoted)?;
+        Some(
+            match self
+                .driver
+                .secret
+                .as_deref()
+                .filter(|secret| !secret.is_empty())
+            {
+                Some(secret) => message.replace(secret, HIDDEN),
+                None => message,
+            },
+        )
+    }
+
+    pub fn refused(&self, answer: &Answer) -> String {
+        let status = answer.status;
+        if let Some(reason) = self.reason_in(answer) {
+            return format!(
+                "driver `{}` answers {}: {reason}",
+                self.driver.name,
+                status.as_u16()
+            );
+        }
         let advice = match status.as_u16() {
             _ if status.is_redirection() => "redirects are not followed, so correct its URL",
             403 if self.driver.protocol == DriverProtocol::Proxmox => {
@@ -156,6 +200,8 @@ fn in_time<T>(connected: Result<T, BoxError>, permit: Option<Permit>) -> Result<
 /// Stops reading when the body is longer than [`ANSWER_MAX`].
 async fn exchange(request: RequestBuilder) -> reqwest::Result<Answer> {
     let mut response = request.send().await?;
+    let phrase = response.extensions().get::<ReasonPhrase>();
+    let phrase = phrase.map(|phrase| String::from_utf8_lossy(phrase.as_bytes()).into_owned());
     let mut body = Vec::new();
     while body.len() <= ANSWER_MAX
         && let Some(chunk) = response.chunk().await?
@@ -165,5 +211,6 @@ async fn exchange(request: RequestBuilder) -> reqwest::Result<Answer> {
     Ok(Answer {
         status: response.status(),
         body,
+        phrase,
     })
 }

@@ -26,6 +26,9 @@ const TASK_PAUSE: Duration = Duration::from_millis(500);
 /// For how many seconds Proxmox VE waits for a shutdown: as long as a power action does.
 const SHUTDOWN_SECS: u32 = 600;
 
+/// The HA manager adds `forceStop` to each shutdown.
+const UNDER_HA: &str = "the VM is under Proxmox VE's HA manager, which cuts the power if its OS does not shut down, so nothing was sent; take it out of HA, or use `muster machines power off`";
+
 pub struct Proxmox {
     http: Http,
     base: Url,
@@ -35,6 +38,8 @@ pub struct Proxmox {
     machine: Uuid,
     /// The VM, if the last reading has found it to be the machine.
     vm: Option<Vm>,
+    /// Whether the HA manager had it then.
+    is_under_ha: bool,
 }
 
 #[derive(Deserialize)]
@@ -51,7 +56,28 @@ struct Vm {
     node: String,
 }
 
-/// The status of a VM or a task.
+/// The status of a VM.
+#[derive(Deserialize)]
+struct VmStatus {
+    /// That of its process.
+    status: RunState,
+    /// That of its guest, in QEMU's words.
+    qmpstatus: Option<String>,
+    #[serde(default)]
+    ha: Value,
+}
+
+impl VmStatus {
+    /// A backup needs a process also for a stopped VM. A start then resumes that process.
+    fn state(&self) -> PowerState {
+        match (&self.status, self.qmpstatus.as_deref()) {
+            (RunState::Stopped, _) | (_, Some("prelaunch" | "shutdown")) => PowerState::Off,
+            (RunState::Running, _) => PowerState::On,
+        }
+    }
+}
+
+/// The status of a task.
 #[derive(Deserialize)]
 struct Progress {
     status: RunState,
@@ -81,6 +107,7 @@ impl Proxmox {
             cluster,
             machine,
             vm: None,
+            is_under_ha: false,
         })
     }
 
@@ -89,14 +116,12 @@ impl Proxmox {
         let vm = self.find().await?;
         self.check_macs(&vm).await?;
         // The status in the list of VMs is some seconds old.
-        let current: Progress = self
+        let current: VmStatus = self
             .get(self.url_of(&vm, &["status", "current"]), None)
             .await?;
         self.vm = Some(vm);
-        Ok(match current.status {
-            RunState::Running => PowerState::On,
-            RunState::Stopped => PowerState::Off,
-        })
+        self.is_under_ha = current.ha["managed"] == 1 || current.ha["managed"] == true;
+        Ok(current.state())
     }
 
     async fn find(&self) -> Result<Vm, BmcProblem> {
@@ -155,6 +180,9 @@ impl Proxmox {
             PowerStep::On => ("start", &[]),
             // A shutdown that hangs holds the lock of the VM.
             PowerStep::Off => ("stop", &[("overrule-shutdown", 1)]),
+            PowerStep::Shutdown if self.is_under_ha => {
+                return Err(Unsent::Refused(failed(UNDER_HA)));
+            }
             PowerStep::Shutdown => ("shutdown", &[("timeout", SHUTDOWN_SECS)]),
             PowerStep::Reset => ("reset", &[]),
             PowerStep::Configure | PowerStep::Flash => {

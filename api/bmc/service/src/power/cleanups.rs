@@ -10,7 +10,9 @@ use tokio::time::sleep;
 use uuid::Uuid;
 
 use super::fence::{CleanupQuorum, Quorum, RETRY_PAUSE, SUPERSEDED};
-use crate::{drivers, readings};
+use crate::drivers;
+use crate::login::{self, NoLogin};
+use crate::readings::{self, Findings};
 
 pub struct DueCleanup {
     pub machine: Machine,
@@ -46,11 +48,10 @@ impl DueCleanup {
             return sleep(RETRY_PAUSE).await;
         };
         tracing::info!(machine = self.machine.name, outcome = %ending.phase, why = ending.why, "the clean-up after a power action has ended");
-        readings::store(
-            &cluster,
-            Vec::from_iter(readings::of_ending(&cluster, &self.machine, &ending)),
-        )
-        .await;
+        if ending.status.is_some() || ending.problem.is_some() {
+            self.store(&cluster, Findings::of_ending(&cluster, &ending, None))
+                .await;
+        }
         let failure = (ending.phase != PowerPhase::Done).then_some(ending.why);
         fence
             .0
@@ -69,9 +70,16 @@ impl DueCleanup {
                 () = self.superseded(cluster) => None,
             };
         }
-        let target = match obstacle.map_or_else(|| readings::target(cluster, &self.machine), Err) {
+        let target = match obstacle {
+            Some(problem) => Err(NoLogin::Problem(problem)),
+            None => login::for_action(cluster, &self.machine).await,
+        };
+        let target = match target {
             Ok(target) => target,
-            Err(problem) => return Some(Ending::unstarted(&self.power, problem.detail)),
+            Err(NoLogin::NotYet(_)) => return None,
+            Err(NoLogin::Problem(problem)) => {
+                return Some(Ending::unstarted(&self.power, problem.detail));
+            }
         };
         let source = super::source::find(cluster, target.host(), self.machine.uuid, None).await?;
         let mut session = Session::new(target);
@@ -79,8 +87,14 @@ impl DueCleanup {
             ending = Box::pin(session.clean_up(fence, &self.power, &self.cleanup, &source)) => ending,
             () = self.superseded(cluster) => None,
         };
+        self.store(cluster, Findings::of_logins(cluster, &session))
+            .await;
         session.close().await;
         ending
+    }
+
+    async fn store(&self, cluster: &Cluster, findings: Findings) {
+        readings::store(cluster, vec![findings.reading(cluster, &self.machine)]).await;
     }
 
     /// Ends when a new power action has changed what is left to do.

@@ -4,11 +4,13 @@ use std::collections::HashMap;
 use std::time::Duration;
 
 use metrics::counter;
-use muster_bmc::Session;
 use muster_bmc::order::{Ending, Firmware};
+use muster_bmc::{Session, Source};
 use muster_raft::Cluster;
 use muster_storage::command::{Claimant, PowerCommand};
-use muster_storage::model::{Machine, Power, PowerOrder, PowerState, Step};
+use muster_storage::model::{
+    LoginOutcome, Machine, Power, PowerAction, PowerOrder, PowerPhase, PowerState, Step,
+};
 use muster_storage::{State, Timestamp};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep};
@@ -17,7 +19,9 @@ use uuid::Uuid;
 use super::cleanups;
 use super::fence::{Quorum, RETRY_PAUSE, SUPERSEDED};
 use super::worker_limit::WorkerLimit;
-use crate::{drivers, readings};
+use crate::drivers;
+use crate::login::{self, NoLogin};
+use crate::readings::{self, Findings};
 
 const TICK: Duration = Duration::from_millis(200);
 
@@ -151,11 +155,13 @@ async fn superseded(cluster: &Cluster, by: Claimant) {
 async fn work(cluster: Cluster, job: Job) {
     let Job { machine, order, .. } = &job;
     let mut fence = Quorum::new(&cluster, machine.uuid, order.order);
-    let Some(ending) = carry_out(&cluster, &job, &mut fence).await else {
+    let Some((ending, login)) = carry_out(&cluster, &job, &mut fence).await else {
         // The order is begun again when this task has ended.
         return sleep(RETRY_PAUSE).await;
     };
-    let reading = readings::of_ending(&cluster, machine, &ending);
+    let has_news = ending.status.is_some() || ending.problem.is_some() || login.is_some();
+    let reading =
+        has_news.then(|| Findings::of_ending(&cluster, &ending, login).reading(&cluster, machine));
     let Ending {
         phase, why, status, ..
     } = ending;
@@ -177,41 +183,80 @@ async fn work(cluster: Cluster, job: Job) {
     counter!(super::ORDERS, "outcome" => phase.to_string()).increment(is_accepted.into());
 }
 
-async fn carry_out(cluster: &Cluster, job: &Job, fence: &mut Quorum<'_>) -> Option<Ending> {
+/// None if the order is still open.
+async fn carry_out(
+    cluster: &Cluster,
+    job: &Job,
+    fence: &mut Quorum<'_>,
+) -> Option<(Ending, Option<Box<LoginOutcome>>)> {
+    let Job {
+        machine,
+        power,
+        order,
+        ..
+    } = job;
+    let by = fence.by;
+    if machine.driver().is_some() {
+        return tokio::select! {
+            ending = Box::pin(drivers::carry_out(cluster, machine, fence, (power, order))) => Some((ending?, None)),
+            () = superseded(cluster, by) => None,
+        };
+    }
+    let target = match login::for_action(cluster, machine).await {
+        Ok(target) => target,
+        Err(NoLogin::NotYet(_)) => return None,
+        Err(NoLogin::Problem(problem)) => {
+            let ending = Ending {
+                // A stored refusal stays as it is, without the time that is left.
+                problem: Some(problem.clone()).filter(|_| !power.has_login_problem()),
+                ..Ending::unstarted(power, problem.detail)
+            };
+            return Some((ending, None));
+        }
+    };
+    let change = order.change.as_deref();
+    let source = super::source::find(cluster, target.host(), machine.uuid, change).await?;
+    let mut session = Session::new(target);
+    let ending = tokio::select! {
+        ending = Box::pin(use_bmc(cluster, job, &mut session, fence, &source)) => ending,
+        () = superseded(cluster, by) => None,
+    };
+    let (login, of_logins) = (
+        login::outcome(cluster, &session),
+        Findings::of_logins(cluster, &session),
+    );
+    session.close().await;
+    if ending.is_none() && login.is_some() {
+        readings::store(cluster, vec![of_logins.reading(cluster, machine)]).await;
+    }
+    Some((ending?, login))
+}
+
+async fn use_bmc(
+    cluster: &Cluster,
+    job: &Job,
+    session: &mut Session,
+    fence: &mut Quorum<'_>,
+    source: &Source,
+) -> Option<Ending> {
     let Job {
         machine,
         power,
         order,
         firmware,
     } = job;
-    let by = fence.by;
-    if machine.driver().is_some() {
-        return tokio::select! {
-            ending = Box::pin(drivers::carry_out(cluster, machine, fence, (power, order))) => ending,
-            () = superseded(cluster, by) => None,
+    if order.action == PowerAction::Password {
+        return match login::new_password(cluster, machine) {
+            Ok(new) => session.change_password(fence, (power, order), &new).await,
+            Err(problem) => Some(Ending::unstarted(power, problem.detail)),
         };
     }
-    let target = match readings::target(cluster, machine) {
-        Ok(target) => target,
-        Err(problem) => {
-            return Some(Ending {
-                problem: Some(problem.clone()),
-                ..Ending::unstarted(power, problem.detail)
-            });
-        }
-    };
-    let source = super::source::find(
-        cluster,
-        target.host(),
-        machine.uuid,
-        order.change.as_deref(),
-    )
-    .await?;
-    let mut session = Session::new(target);
-    let ending = tokio::select! {
-        ending = Box::pin(session.carry_out(fence, (power, order), *firmware, &source)) => ending,
-        () = superseded(cluster, by) => None,
-    };
-    session.close().await;
-    ending
+    let ending = session
+        .carry_out(fence, (power, order), *firmware, source)
+        .await?;
+    // These wait for a POST, after which the BMC knows the NICs.
+    if ending.phase == PowerPhase::Done && order.action.service().is_some() {
+        readings::learn_macs(cluster, machine, session).await;
+    }
+    Some(ending)
 }

@@ -111,10 +111,7 @@ fn due(
             .or_insert_with(|| Polled::first(power.machine, now));
         let is_new = power.state.is_none() && power.problem.is_none();
         // More wrong passwords would lock the user out.
-        let is_refused = power
-            .problem
-            .as_ref()
-            .is_some_and(|it| it.cause == BmcCause::Login);
+        let is_refused = power.has_login_problem();
         if let Some(due_at) = polled.due.filter(|at| *at <= now || is_new)
             && !is_refused
             && power.open_order().is_none()
@@ -179,9 +176,15 @@ impl Polled {
             .clone()
             .filter(|it| it.address == reading.address)
         {
-            Some(_) if self.failures == 1 && may_pass => None,
+            Some(answered) if self.failures == 1 && may_pass => {
+                reading.login.is_some().then_some(Reading {
+                    login: reading.login,
+                    ..answered
+                })
+            }
             Some(answered) => Some(Reading {
                 problem: reading.problem,
+                login: reading.login,
                 ..answered
             }),
             None => Some(reading),

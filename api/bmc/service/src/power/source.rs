@@ -23,7 +23,7 @@ pub async fn find(
         Some(BmcChange::Firmware(_) | BmcChange::VirtualMedia) => {
             address_towards(host, member.address).await
         }
-        Some(BmcChange::Bios(_)) | None => None,
+        _ => None,
     };
     let base = cluster.read(|state| base_url(state, &member, own.unwrap_or(member.address)));
     let Some(BmcChange::Firmware(update)) = change else {

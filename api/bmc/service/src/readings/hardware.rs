@@ -6,17 +6,19 @@ use muster_bmc::Session;
 use muster_bmc::check::Report;
 use muster_bmc::hardware::LogEntry;
 use muster_bmc::order::Controller as _;
+use muster_bmc::raid::RaidController;
 use muster_raft::Cluster;
 use muster_storage::State;
 use muster_storage::command::PowerCommand;
 use muster_storage::model::{
-    BiosSettings, Bmc, BmcCause, BmcProblem, FirmwareInventory, HealthReading, Machine,
+    BiosSettings, Bmc, BmcCause, BmcProblem, FirmwareInventory, HealthReading, Mac, Machine,
 };
 use muster_storage::state::PAUSED;
 use tokio::sync::OwnedMutexGuard;
 use tokio::time::{Instant, timeout_at};
 
-use super::{BmcReader, check_identity, failed, propose, store, target};
+use super::{BmcReader, check_identity, failed, propose, store};
+use crate::login;
 
 /// How long a BMC is asked while a client waits.
 pub const REQUEST_WAIT: Duration = Duration::from_secs(45);
@@ -77,7 +79,7 @@ impl BmcReader {
         if let Some(failure) = failure {
             return Err(failure);
         }
-        let mut target = target(cluster, machine)?;
+        let mut target = login::for_reading(cluster, machine).await?;
         target.take_shortcuts(shortcuts.unwrap_or_default());
         let mut session = Session::new(target);
         let status = within(end, session.status()).await;
@@ -140,6 +142,20 @@ impl CheckedSession {
         };
         self.session.close().await;
         Ok((present?, pending))
+    }
+
+    /// See [`Session::storage`].
+    pub async fn storage(mut self) -> Result<Vec<RaidController>, BmcProblem> {
+        let storage = within(self.end, self.session.storage()).await;
+        self.session.close().await;
+        storage
+    }
+
+    /// See [`Session::macs`].
+    pub async fn macs(mut self, serial: Option<&str>) -> Result<Vec<Mac>, BmcProblem> {
+        let macs = within(self.end, self.session.macs(serial)).await;
+        self.session.close().await;
+        macs
     }
 
     /// See [`Session::check`].

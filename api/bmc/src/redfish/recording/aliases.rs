@@ -85,7 +85,7 @@ impl Aliases {
     /// None if the BMC reports more identifiers than can be searched for.
     pub fn new(bodies: &Map<String, Value>, target: &Target) -> Option<Self> {
         let mut known =
-            BTreeSet::from([&target.host, &target.user, &target.password].map(String::as_str));
+            BTreeSet::from([target.host.as_str(), &target.user, target.credentials().1]);
         known.retain(|text| is_distinctive(text));
         bodies
             .values()

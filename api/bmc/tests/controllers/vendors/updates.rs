@@ -257,6 +257,56 @@ async fn a_state_that_is_not_understood_counts_as_running() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_task_that_the_bmc_gives_up_does_not_end_its_flash() {
+    on_each(&[OpenBmc, Gb200, Supermicro], async |bench, _| {
+        bench.controller().server().updates.running_state = Some("Cancelled");
+        let ending = Update::of(&bench, Kind::Bios).run(&bench).await;
+        assert_ne!(ending.phase, PowerPhase::Failed, "{ending:?}");
+        assert_ne!(phase(&bench), Some(Phase::Writing));
+    })
+    .await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_image_that_openbmc_has_staged_gets_its_restart() {
+    let bench = Bench::start(OpenBmc.build()).await;
+    bench.controller().server().updates.stages_bios = true;
+    Update::of(&bench, Kind::Bios).succeeds(&bench).await;
+    assert_eq!(
+        bench.controller().done,
+        ["Upload", "GracefulShutdown", "On"]
+    );
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_bios_with_an_odd_id_is_found_by_its_link_or_gets_no_image() {
+    for is_linked in [true, false] {
+        let bench = Bench::start(OpenBmc.build()).await;
+        bench.controller().with_server(|server, bmc| {
+            let mut part = server.updates.parts.pop().unwrap();
+            bmc.remove_member(&part.path(false));
+            let bios = part.related.take().unwrap();
+            part.id = "HostSPIFlash_4711";
+            server.show_part(bmc, &part, false);
+            if is_linked {
+                bmc.add(
+                    &bios,
+                    json!({"Links": {"ActiveSoftwareImage": {"@odata.id": part.path(false)}}}),
+                );
+            }
+            server.updates.parts.push(part);
+        });
+        let update = Update::of(&bench, Kind::Bios);
+        if is_linked {
+            update.succeeds(&bench).await;
+        } else {
+            has_failed(&update.run(&bench).await, "nothing was sent");
+            bench.is_untouched();
+        }
+    }
+}
+
+#[tokio::test(start_paused = true)]
 #[should_panic(expected = "PowerChangeDuringFlash")]
 async fn the_simulated_machine_notices_a_power_cut_during_its_flash() {
     let bench = Bench::start(Lenovo.build()).await;

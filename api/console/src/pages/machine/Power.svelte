@@ -12,7 +12,9 @@
   import { session } from '../../site/session.svelte';
   import { capital } from '../../site/words';
   import Bios from './Bios.svelte';
+  import BmcPassword from './BmcPassword.svelte';
   import ControllerDialog from './ControllerDialog.svelte';
+  import Raid from './Raid.svelte';
 
   const { machine, on }: { machine: Machine; on: () => string[] } = $props();
   const uuid = $derived(machine.uuid);
@@ -90,6 +92,7 @@
         <span class="muted">{driver ? `at ${driver}` : `as ${machine.bmc?.user}`}</span>
         {#if mayName && !driver}<button class="quiet" onclick={() => (isNaming = true)}>Edit BMC…</button>{/if}
       </dd>
+      {#if !driver}{#key uuid}<BmcPassword {machine} />{/key}{/if}
       {#if power?.serial}<dt>Serial</dt>
         <dd class="mono">{power.serial}</dd>{/if}
     </dl>
@@ -99,6 +102,10 @@
 
 {#if hasController && !driver && session.offers('firmware', 'machines', machine)}
   {#key uuid}<Bios {machine} />{/key}
+{/if}
+
+{#if hasController && !driver && session.offers('raid', 'machines', machine)}
+  {#key uuid}<Raid {machine} />{/key}
 {/if}
 
 {#if isNaming}<ControllerDialog {machine} {unaccepted} onclose={() => (isNaming = false)} />{/if}

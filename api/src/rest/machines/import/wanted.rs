@@ -5,20 +5,24 @@ use std::net::Ipv4Addr;
 use std::time::Duration;
 
 use futures::StreamExt as _;
-use muster_bmc::{SET_COMMAND, Session};
-use muster_bmc_service::readings;
+use muster_bmc::SET_COMMAND;
+use muster_bmc_service::readings::hardware::REQUEST_WAIT;
+use muster_bmc_service::readings::unstored::NoMacs;
+use muster_bmc_service::{login, readings};
 use muster_sheet::{Entry, Fault, Network, Sheet};
 use muster_site::prepare::open_secret;
 use muster_storage::State;
 use muster_storage::access::{Rights, Scope, Target, Verb};
 use muster_storage::model::{
-    Bmc, DiscoveryRule, Expected, Mac, Machine, Mark, Object, ObjectKind, Reservation,
+    Bmc, BmcCause, BmcProtocol, DiscoveryRule, Expected, Feature, Mac, Machine, Mark, Object,
+    ObjectKind, Reservation,
 };
 use muster_storage::state::{DISCOVERY, PAUSED};
 use muster_types::discovery::Import;
 use serde_json::{Value, json};
 use uuid::Uuid;
 
+use super::bmc_leases::BmcLeases;
 use super::known::Known;
 use crate::App;
 
@@ -57,6 +61,10 @@ struct Row {
     twin: Option<String>,
     /// Why its controller gave no MACs or no certificate.
     problem: Option<String>,
+    /// Whether its BMC was found by a host name, which any client can claim.
+    is_found_by_lease: bool,
+    /// Whether it is a machine although it has no MAC, because its BMC can be used.
+    may_lack_macs: bool,
 }
 
 /// Why the BMCs of these rows could not be asked. A second login with a wrong password could lock the user out.
@@ -72,14 +80,19 @@ pub async fn of(
     let entries = std::mem::take(&mut sheet.machines);
     let rows = app.read_for(entries.len(), |state| {
         let known = Known::of(rights, state);
-        Vec::from_iter(entries.into_iter().map(|mut entry| {
+        let mut rows = Vec::from_iter(entries.into_iter().map(|mut entry| {
             entry.shares_serial = known.is_shared(&entry);
             Row {
                 twin: known.twin_of(&entry),
                 problem: unanswered.get(&entry.row).cloned(),
                 ..Row::new(known.find(&entry), entry, request)
             }
-        }))
+        }));
+        let sought = rows.iter().filter_map(|row| row.serial_to_seek(request));
+        let leases = BmcLeases::of(rights, state, sought);
+        rows.iter_mut()
+            .for_each(|row| row.find_bmc(&leases, request));
+        rows
     });
     let asked = futures::stream::iter(rows)
         .map(|row| row.ask_controller(app, rights, request.accept_certificate));
@@ -88,7 +101,7 @@ pub async fn of(
         rows.iter()
             .filter_map(|row| Some((row.entry.row, row.problem.clone()?))),
     );
-    for row in rows.iter_mut().filter(|it| !it.needs_macs()) {
+    for row in rows.iter_mut().filter(|it| !it.is_expected()) {
         let expected = row
             .known
             .clone()
@@ -166,8 +179,21 @@ fn said(mut fields: Value) -> Value {
 
 impl Row {
     fn new(known: Option<Machine>, entry: Entry, request: &Import) -> Self {
+        Self {
+            bmc: Self::bmc_of(known.as_ref(), &entry, request),
+            // An expected machine has no UUID yet.
+            may_lack_macs: known.as_ref().is_some_and(|known| !known.uuid.is_nil()),
+            entry,
+            known,
+            expected_password: None,
+            twin: None,
+            problem: None,
+            is_found_by_lease: false,
+        }
+    }
+
+    fn bmc_of(known: Option<&Machine>, entry: &Entry, request: &Import) -> Option<Bmc> {
         let stored = known
-            .as_ref()
             .and_then(|machine| machine.bmc.as_deref())
             .filter(|bmc| bmc.driver.is_none());
         let address = entry.bmc.place().or_else(|| {
@@ -178,7 +204,7 @@ impl Row {
                     .clone(),
             )
         });
-        let bmc = address.and_then(|address| {
+        address.and_then(|address| {
             let stored = stored.filter(|it| it.address == address);
             let password = entry.bmc.password.clone().or(request.bmc_password.clone());
             let user = entry
@@ -196,15 +222,45 @@ impl Row {
                 password_sealed: None,
                 ..Bmc::default()
             })
-        });
-        Self {
-            entry,
-            known,
-            bmc,
-            expected_password: None,
-            twin: None,
-            problem: None,
+        })
+    }
+
+    /// Its serial, if it has a BMC password, and nothing says where the BMC is.
+    fn serial_to_seek(&self, request: &Import) -> Option<&str> {
+        let has_password = self.entry.bmc.password.is_some() || request.bmc_password.is_some();
+        let is_placed = self.entry.bmc.place().is_some()
+            || self.known.as_ref().is_some_and(|known| known.bmc.is_some());
+        self.own_serial()
+            .filter(|_| has_password && !is_placed && self.problem.is_none())
+    }
+
+    fn find_bmc(&mut self, leases: &BmcLeases, request: &Import) {
+        match self
+            .serial_to_seek(request)
+            .map(|serial| leases.bmc_of(serial))
+        {
+            Some(Ok(mac)) if request.accept_certificate => {
+                (self.entry.bmc.mac, self.entry.bmc.protocol) =
+                    (Some(mac), Some(BmcProtocol::Redfish));
+                self.bmc = Self::bmc_of(self.known.as_ref(), &self.entry, request);
+                self.is_found_by_lease = true;
+            }
+            Some(Ok(mac)) => {
+                self.problem = Some(format!(
+                    "by its host name, {mac} is its BMC; to send that the password, add --accept-certificate"
+                ));
+            }
+            // A password for the whole sheet is not for each row.
+            Some(Err(why)) if self.entry.bmc.password.is_some() || self.needs_macs() => {
+                self.problem = Some(why)
+            }
+            Some(Err(_)) | None => {}
         }
+    }
+
+    /// Whether it waits for discovery as an expected machine.
+    fn is_expected(&self) -> bool {
+        self.needs_macs() && !self.may_lack_macs
     }
 
     fn needs_macs(&self) -> bool {
@@ -212,7 +268,7 @@ impl Row {
     }
 
     async fn ask_controller(mut self, app: &App, rights: &Rights, accepts: bool) -> Self {
-        let needs_macs = self.needs_macs();
+        let needs_login = self.needs_macs() || self.is_found_by_lease;
         let name = self
             .entry
             .name
@@ -227,15 +283,11 @@ impl Row {
             Verb::Power,
             &Target::named(Scope::MACHINES, name).labelled(Some(labels)),
         );
-        let Some((password, bmc)) = self
-            .bmc
-            .as_mut()
-            .and_then(|it| Some((it.password.clone()?, it)))
-        else {
+        let Some(bmc) = self.bmc.as_ref().filter(|bmc| bmc.password.is_some()) else {
             return self;
         };
         let needs_certificate = accepts && bmc.certificate.is_none();
-        if self.problem.is_some() || (!needs_macs && !needs_certificate) {
+        if self.problem.is_some() || (!needs_login && !needs_certificate) {
             return self;
         }
         let asked = async {
@@ -247,21 +299,13 @@ impl Row {
                 }
                 .to_owned());
             }
-            let target = |bmc: &Bmc| {
-                readings::target_with(&app.cluster, bmc, password.clone()).map_err(|it| it.detail)
-            };
-            if needs_certificate {
-                bmc.certificate = target(bmc)?
-                    .offered_certificate()
-                    .await
-                    .map_err(|it| it.detail)?;
+            if let Some(bmc) = self.bmc.as_mut().filter(|_| needs_certificate) {
+                let target =
+                    login::target_with(&app.cluster, bmc, String::new()).map_err(|it| it.detail)?;
+                bmc.certificate = target.offered_certificate().await.map_err(|it| it.detail)?;
             }
-            if needs_macs {
-                let mut session = Session::new(target(bmc)?);
-                let macs = session.macs(self.entry.serial.as_deref()).await;
-                session.close().await;
-                self.entry.macs =
-                    macs.map_err(|problem| problem.detail.replace(SET_COMMAND, "the import"))?;
+            if needs_login {
+                self.ask_for_macs(app).await?;
             }
             Ok(())
         };
@@ -270,10 +314,78 @@ impl Row {
             .await
             .unwrap_or_else(|_| late())
             .err();
+        if self.is_found_by_lease && self.problem.is_some() {
+            self.bmc = None;
+        }
         self
     }
 
-    /// Adds what the row stands for: a machine with its reservation, or an expected machine if it has no MACs.
+    async fn ask_for_macs(&mut self, app: &App) -> Result<(), String> {
+        let (bmc, serial) = (
+            self.bmc.clone().unwrap_or_default(),
+            self.entry.serial.as_deref(),
+        );
+        let is_stored = |known: &&Machine| {
+            !known.uuid.is_nil()
+                && known
+                    .bmc
+                    .as_ref()
+                    .is_some_and(|stored| stored.key() == bmc.key())
+        };
+        if let Some(machine) = self.known.as_ref().filter(is_stored) {
+            // The password of the sheet may be out of date, so only the stored ones are sent.
+            if let Ok(session) = app
+                .bmc_reader
+                .open(&app.cluster, machine, REQUEST_WAIT)
+                .await
+            {
+                self.entry.macs = session.macs(serial).await.unwrap_or_default();
+            }
+            return Ok(());
+        }
+        let password = bmc.password.as_deref().unwrap_or_default();
+        match app
+            .bmc_reader
+            .macs_of_unstored(&app.cluster, &bmc, password, serial)
+            .await
+        {
+            Ok(macs) if self.entry.macs.is_empty() => self.entry.macs = macs,
+            Ok(_) => {}
+            Err(NoMacs {
+                is_usable: true, ..
+            }) if !self.needs_macs() => {}
+            Err(NoMacs {
+                is_usable: true, ..
+            }) if app.cluster.supports(Feature::MachinesWithoutMacs)
+                && self.name().is_some()
+                && self.twin.is_none() =>
+            {
+                self.may_lack_macs = true;
+            }
+            Err(NoMacs { problem, .. })
+                if problem.cause == BmcCause::Identity && self.is_found_by_lease =>
+            {
+                return Err(format!(
+                    "{} has its serial in its host name, but {problem}; add the MAC of the right BMC",
+                    bmc.address
+                ));
+            }
+            Err(NoMacs { problem, .. })
+                if problem.cause == BmcCause::Login
+                    && app
+                        .cluster
+                        .read(|state| state.has_generated_password_for(&bmc)) =>
+            {
+                return Err("its BMC has a password from Muster, for a machine that was renamed or deleted; see `muster machines bmc password` with that machine's name".to_owned());
+            }
+            Err(NoMacs { problem, .. }) => {
+                return Err(problem.detail.replace(SET_COMMAND, "the import"));
+            }
+        }
+        Ok(())
+    }
+
+    /// Adds what the row stands for: a machine with its reservation, or an expected machine if it has neither MACs nor a usable BMC.
     fn add_to(
         mut self,
         wanted: &mut Vec<Wanted>,
@@ -281,11 +393,11 @@ impl Row {
         state: &State,
         notes: &mut Vec<String>,
     ) -> Result<(), String> {
-        let needs_macs = self.needs_macs();
+        let is_expected = self.is_expected();
         self.join_twin(notes)?;
         self.find_by_macs(rights, state);
         if let Some(problem) = &self.problem
-            && needs_macs
+            && is_expected
             && self.own_serial().is_none()
         {
             let key = self.name().or(self.entry.bmc.place()).unwrap_or_default();
@@ -296,7 +408,7 @@ impl Row {
         if let Some(why) = &self.problem {
             notes.push(format!("row {}: {why}", self.entry.row));
         }
-        if needs_macs {
+        if is_expected {
             wanted.push(self.expected(&name));
             return Ok(());
         }
@@ -363,7 +475,7 @@ impl Row {
 
     /// Its name, if the machine can be recognised and the name is not that of another one.
     fn checked_name(&self, state: &State) -> Result<String, String> {
-        let can_be_recognised = !self.needs_macs() || self.own_serial().is_some();
+        let can_be_recognised = !self.is_expected() || self.own_serial().is_some();
         let Some(name) = self.name().filter(|_| can_be_recognised) else {
             let why = if self.entry.shares_serial {
                 "several machines have its serial; add a MAC, or a BMC with its user and password"
@@ -446,7 +558,12 @@ impl Row {
     ) -> Result<(), String> {
         let expected = state.get::<Expected>(name);
         if expected.is_some() {
-            let why = "its MACs are known now".to_owned();
+            let why = if self.needs_macs() {
+                "its BMC can be used now"
+            } else {
+                "its MACs are known now"
+            };
+            let why = why.to_owned();
             wanted.push(self.wants(ObjectKind::Expected, name, Wish::Delete, why));
         }
         let machine = self.machine();

@@ -185,9 +185,8 @@ impl Check<'_> {
             }
             verbs.extend((sets_bmc || job.needs_power(number)).then_some(Verb::Power));
             verbs.extend(matches!(step.work, Work::Install(_)).then_some(Verb::Install));
-            verbs.extend(matches!(step.work, Work::Bios).then_some(Verb::Firmware));
+            verbs.extend(job.power_action(number).map(Verb::of_action));
             if let Work::Firmware(update) = &step.work {
-                verbs.insert(Verb::Firmware);
                 self.names(&Reference::needed(ObjectKind::Artifact, &update.artifact))?;
             }
             if matches!(step.work, Work::Boot(_)) {

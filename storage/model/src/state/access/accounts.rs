@@ -17,11 +17,15 @@ impl State {
     pub fn completed(&self, object: &Object, actor: &str) -> Object {
         let mut object = object.clone();
         match &mut object {
-            Object::Machine(machine) if machine.uuid.is_nil() => {
-                machine.uuid = self
-                    .get::<Machine>(&machine.name)
-                    .map(|it| it.uuid)
-                    .unwrap_or_default();
+            Object::Machine(machine) => {
+                let known = self.get::<Machine>(&machine.name);
+                if machine.uuid.is_nil() {
+                    machine.uuid = known.map(|it| it.uuid).unwrap_or_default();
+                }
+                // A file from before its MACs were known must not take them away.
+                if machine.macs.is_empty() && self.may_lack_macs(machine) {
+                    machine.macs = known.map(|it| it.macs.clone()).unwrap_or_default();
+                }
             }
             _ if !self.supports(Feature::Roles) => {}
             Object::User(user) => {
@@ -203,7 +207,7 @@ impl State {
                 if let Some(new) = new {
                     self.recognise_unerased(context, new);
                     if old.is_none() {
-                        self.recognise_deleted(new);
+                        self.recognise_deleted(context, new);
                     }
                 }
             }

@@ -217,7 +217,8 @@ impl State {
         }
         if let Some(order) = self.power(machine).and_then(|it| it.open_order()).cloned()
             && order.phase == PowerPhase::Waiting
-            && has_lost(self, &order.ordered_by, Verb::of_action(order.action))
+            && (has_lost(self, &order.ordered_by, Verb::of_action(order.action))
+                || order.may_erase() && has_lost(self, &order.ordered_by, Verb::Install))
         {
             self.cancel_power(context, machine, &why(&order.ordered_by));
         }

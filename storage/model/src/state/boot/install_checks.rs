@@ -32,6 +32,12 @@ impl State {
         if !bootenv.installs {
             return findings;
         }
+        if machine.macs.is_empty() && self.may_lack_macs(machine) {
+            let name = &machine.name;
+            findings.errors.push(format!(
+                "its MACs are not known yet; run `muster run take-over {name}`"
+            ));
+        }
         findings.errors.extend(self.unread_layout(bootenv, param));
         self.check_layout(machine, bootenv, param, &mut findings);
         findings

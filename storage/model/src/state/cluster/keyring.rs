@@ -54,6 +54,12 @@ impl State {
                 deleted.name
             )));
         }
+        if let Some((_, kept)) = self.bmc_passwords_below(below).next() {
+            return Err(Rejection::Conflict(format!(
+                "the BMC password of `{}` is still encrypted with an older key",
+                kept.machine
+            )));
+        }
         if let Some(JobSecret { job, .. }) = self.job_secrets_below(below).next() {
             return Err(Rejection::Conflict(format!(
                 "job {job} has secrets with an older key; try again when it has ended"

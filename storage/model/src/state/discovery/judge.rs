@@ -98,16 +98,22 @@ impl State {
             kind: ObjectKind::Expected,
             key: it.key(),
         });
-        let objects = [Object::Machine(machine)]
-            .into_iter()
-            .chain(reservation.map(Object::Reservation));
-        objects
-            .map(|object| Command::Put {
-                object,
-                mode: PutMode::Create,
-            })
-            .chain(gone)
-            .collect()
+        let is_awaited = self
+            .awaited_machine(sighting)
+            .is_some_and(|awaited| awaited.uuid == machine.uuid);
+        let put = Command::Put {
+            object: Object::Machine(machine),
+            mode: if is_awaited {
+                PutMode::Replace
+            } else {
+                PutMode::Create
+            },
+        };
+        let reserve = reservation.map(|reservation| Command::Put {
+            object: Object::Reservation(reservation),
+            mode: PutMode::Create,
+        });
+        [put].into_iter().chain(reserve).chain(gone).collect()
     }
 
     /// What the rules say about a discovered machine now.
@@ -123,7 +129,8 @@ impl State {
         if let Some(other) = self.ignored_like(&sighting.hardware) {
             return Err(format!("it has a part of the ignored machine {other}"));
         }
-        if let Some(like) = self.likeness(sighting) {
+        let awaited = self.awaited_machine(sighting);
+        if let Some(like) = self.likeness(sighting).filter(|_| awaited.is_none()) {
             let known = self
                 .get::<Machine>(&like.machine)
                 .filter(|_| !like.is_former && !like.is_tie);
@@ -143,19 +150,27 @@ impl State {
                     .to_owned(),
             );
         }
-        let mut machine = self.plain_machine(sighting);
         let expected = self.expected(&sighting.hardware.serial);
-        let rule = self.rule_for(sighting)?;
+        let is_expected = expected.is_some() || awaited.is_some();
+        let mut machine = match awaited {
+            Some(awaited) => self.joined_machine(awaited, sighting)?,
+            None => self.plain_machine(sighting),
+        };
+        let rule = match awaited {
+            // Its job or its pool decides what becomes of it.
+            Some(awaited) if !self.uses_of(awaited).is_empty() => None,
+            _ => self.rule_for(sighting)?,
+        };
         match rule {
-            Some(rule) => self.apply_rule(rule, sighting, &mut machine, expected.is_some())?,
-            None if expected.is_none() => return Err("no rule matches it".to_owned()),
+            Some(rule) => self.apply_rule(rule, sighting, &mut machine, is_expected)?,
+            None if !is_expected => return Err("no rule matches it".to_owned()),
             None => {}
         }
         let sample = Machine {
             name: machine.name.replace(DiscoveryRule::NUMBER, "1"),
             ..machine.clone()
         };
-        if self.get::<Machine>(&machine.name).is_some() {
+        if awaited.is_none() && self.get::<Machine>(&machine.name).is_some() {
             return Err(format!(
                 "its name `{}` belongs to another machine",
                 machine.name
@@ -188,6 +203,21 @@ impl State {
         Ok(Judgement::Accept {
             machine: Box::new(machine),
             rule,
+        })
+    }
+
+    /// A machine that has had no MAC, with those of its report.
+    fn joined_machine(
+        &self,
+        awaited: &Machine,
+        sighting: &DiscoveryReport,
+    ) -> Result<Machine, String> {
+        self.check_unlocked(awaited)
+            .map_err(|why| why.to_string())?;
+        Ok(Machine {
+            macs: self.free_macs(sighting, None),
+            bootenv: DISCOVERY.to_owned(),
+            ..awaited.clone()
         })
     }
 

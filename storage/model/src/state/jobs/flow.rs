@@ -7,6 +7,7 @@ use uuid::Uuid;
 
 use super::blocks::Entry;
 use super::plan::BOOT_SECS;
+use crate::state::DISCOVERY;
 use crate::state::table::{Context, State};
 use crate::{Feature, Job, Log, Run, RunPhase, StepOutcome, StepResult, Work};
 
@@ -235,6 +236,15 @@ impl State {
         why: &str,
         log: Option<Log>,
     ) {
+        // A script, an installer or a flash may still be at work, so only a person gives those up.
+        let may_be_at_work = matches!(
+            job.work(run.step),
+            Some(Work::Task(_) | Work::Install(_) | Work::Firmware(_))
+        );
+        let outcome = match job.is_independent && !may_be_at_work {
+            true => StepOutcome::Failed,
+            false => outcome,
+        };
         run.note(context, outcome, why, log);
         self.follow_failure(context, job, run, outcome);
     }
@@ -304,10 +314,19 @@ impl State {
                 StepOutcome::Interrupted,
                 format!("{agent} has sent no result"),
             ),
-            Some(Work::Install(_) | Work::Power(_) | Work::Bios | Work::Firmware(_)) => (
+            Some(work) if work.is_power_action() || matches!(work, Work::Install(_)) => (
                 StepOutcome::Interrupted,
                 "the order has not ended".to_owned(),
             ),
+            Some(Work::Boot(bootenv))
+                if bootenv == DISCOVERY && self.supports(Feature::TakeOverSteps) =>
+            {
+                let why = format!(
+                    "the machine has not reported its hardware for {minutes} min; check PXE with `muster machines bmc check {}`, and that its subnet has `discovery: true`",
+                    run.name
+                );
+                return self.stop_run(context, job, run, StepOutcome::Interrupted, &why, None);
+            }
             _ => (
                 StepOutcome::Interrupted,
                 "the machine has not come back".to_owned(),

@@ -3,6 +3,7 @@
 use uuid::Uuid;
 
 use crate::command::Rejection;
+use crate::state::DISCOVERY;
 use crate::state::table::{Context, State};
 use crate::{
     BmcChange, Bootenv, Feature, InstallPhase, Job, Machine, PowerPhase, Run, RunPhase,
@@ -66,6 +67,15 @@ impl State {
                 self.order_change(context, run.machine, change, None)?;
                 None
             }
+            Some(Work::BmcPassword) => {
+                self.order_change(context, run.machine, BmcChange::OwnPassword, None)?;
+                None
+            }
+            Some(Work::Raid) => {
+                let change = self.raid_change(self.named_machine(run.machine)?, false)?;
+                self.order_change(context, run.machine, BmcChange::Raid(change), None)?;
+                None
+            }
             Some(Work::Install(bootenv)) => {
                 // One that a person has left open while the step was stuck.
                 if self.active_install(run.machine).is_some() {
@@ -91,7 +101,7 @@ impl State {
         Ok(true)
     }
 
-    /// Follows the end of the install or of the power order of a machine, if its step waits for that.
+    /// Follows the end of a machine's install or power order, or its report from the discovery system, if its step waits for that.
     pub(in crate::state) fn follow_order(&mut self, context: Context<'_>, machine: Uuid) {
         let waits = |run: &Run| {
             matches!(
@@ -115,12 +125,15 @@ impl State {
             .filter(|it| Some(it.order) == run.order);
         let power = power.and_then(|it| Some((it.phase, it.ended.clone()?.why)));
         let (outcome, why) = match (job.work(run.step), install, power) {
-            (_, Some((InstallPhase::Installed, why)), _)
-            | (
-                Some(Work::Power(_) | Work::Bios | Work::Firmware(_)),
-                _,
-                Some((PowerPhase::Done, why)),
-            ) => (StepOutcome::Done, why),
+            (_, Some((InstallPhase::Installed, why)), _) => (StepOutcome::Done, why),
+            (Some(work), _, Some((PowerPhase::Done, why))) if work.is_power_action() => {
+                (StepOutcome::Done, why)
+            }
+            (Some(Work::Boot(bootenv)), ..)
+                if bootenv == DISCOVERY && self.has_reported_for(&run) =>
+            {
+                (StepOutcome::Done, "it has reported its hardware".to_owned())
+            }
             // The installer may still be writing, so a person decides when the next step can begin.
             (_, Some((InstallPhase::Unconfirmed, why)), _) => {
                 if run.phase == RunPhase::Interrupted {
@@ -132,11 +145,11 @@ impl State {
             // The install is still ordered, and begins if somebody restarts the machine.
             (Some(Work::Install(_)), _, Some((PowerPhase::Failed, why)))
             | (_, _, Some((PowerPhase::Unknown, why))) => (StepOutcome::Interrupted, why),
-            (
-                Some(Work::Power(_) | Work::Boot(_) | Work::Bios | Work::Firmware(_)),
-                _,
-                Some((PowerPhase::Failed | PowerPhase::Cancelled, why)),
-            ) => (StepOutcome::Failed, why),
+            (Some(work), _, Some((PowerPhase::Failed | PowerPhase::Cancelled, why)))
+                if work.is_power_action() || matches!(work, Work::Boot(_)) =>
+            {
+                (StepOutcome::Failed, why)
+            }
             _ => return,
         };
         match outcome {
@@ -144,6 +157,17 @@ impl State {
             _ => self.stop_run(context, &job, run, outcome, &why, None),
         }
         self.settle_job(context, &job);
+    }
+
+    /// Whether a machine has sent its hardware since its step began. The discovery system has no agent for jobs.
+    fn has_reported_for(&self, run: &Run) -> bool {
+        let is_switching = self
+            .power(run.machine)
+            .is_some_and(|power| power.open_order().is_some());
+        let inventory = self.inventory(run.machine);
+        self.supports(Feature::TakeOverSteps)
+            && !is_switching
+            && inventory.is_some_and(|inventory| inventory.seen_at > run.since)
     }
 
     /// Cancels the install and the power order of a step, if they are open.

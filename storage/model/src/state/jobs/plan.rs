@@ -18,7 +18,7 @@ use uuid::Uuid;
 use crate::command::{Actor, JobOrder};
 use crate::state::State;
 use crate::state::budgets::{Budget, row_cost, too_costly};
-use crate::{Feature, Hardware, Job, Machine, MachinePool, Run, Timestamp, cost};
+use crate::{Feature, Hardware, Job, Machine, MachinePool, Run, Timestamp, Workflow, cost};
 
 /// How long a step waits for its machine, in seconds. Large machines need ten minutes for their firmware alone.
 pub(super) const BOOT_SECS: u32 = 1800;
@@ -74,6 +74,10 @@ impl State {
         (by, at): (&Actor, Timestamp),
         machines: Vec<Member<'_>>,
     ) -> Plan {
+        let workflow = self
+            .get::<Workflow>(&order.name)
+            .filter(|_| order.task.is_none());
+        let is_independent = workflow.is_some_and(|workflow| workflow.independent);
         let job = Job {
             id: self.next_job(),
             name: order.name.clone(),
@@ -82,8 +86,12 @@ impl State {
             tasks: BTreeMap::new(),
             params: order.params.clone(),
             sealed: order.sealed.clone(),
-            tolerate: order.tolerate,
-            power: order.power,
+            tolerate: match is_independent {
+                true => u32::try_from(machines.len()).unwrap_or(u32::MAX),
+                false => order.tolerate,
+            },
+            is_independent,
+            power: order.power || workflow.is_some_and(|workflow| workflow.through_bmc),
             ordered_at: at,
             ordered_by: by.clone(),
             blocks: Vec::new(),

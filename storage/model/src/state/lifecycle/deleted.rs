@@ -55,7 +55,9 @@ impl State {
     /// Begins the grace period of a machine that is being deleted.
     pub(in crate::state) fn keep_deleted(&mut self, context: Context<'_>, machine: &Machine) {
         let has_row = self.lifecycles.present.contains_key(&machine.uuid);
-        let has_secrets = !machine.sealed.is_empty() || machine.has_real_bmc();
+        let bmc_passwords = self.power_or_blank(machine.uuid).passwords;
+        let has_secrets =
+            !machine.sealed.is_empty() || machine.has_real_bmc() || !bmc_passwords.is_empty();
         if !self.supports(Feature::Lifecycle) || !(has_row || has_secrets) {
             return;
         }
@@ -72,6 +74,7 @@ impl State {
             labels: machine.labels.clone(),
             sealed: stripped.sealed,
             bmc: stripped.bmc.filter(|_| machine.has_real_bmc()),
+            bmc_passwords,
         };
         self.put(RowKey::Lifecycle(machine.uuid), None);
         if has_secrets {
@@ -94,7 +97,7 @@ impl State {
 
     /// A machine that comes back has the same disk, and is still retired. Its MACs count only after a prune, and only
     /// once: whoever deletes a machine and adds it again, as for a new VM, wants a fresh start.
-    pub(in crate::state) fn recognise_deleted(&mut self, machine: &Machine) {
+    pub(in crate::state) fn recognise_deleted(&mut self, context: Context<'_>, machine: &Machine) {
         let (tables, first, last) = (&self.lifecycles, Revision(0), Revision(u64::MAX));
         let by_uuid = tables
             .deleted
@@ -109,6 +112,7 @@ impl State {
             .chain(by_uuid.map(|(_, deleted)| deleted.as_ref()))
             .max_by_key(|deleted| deleted.revision);
         if let Some(deleted) = newest.cloned() {
+            self.take_back_passwords(context, machine, &deleted);
             self.put_lifecycle(Lifecycle {
                 machine: machine.uuid,
                 ..deleted.lifecycle.clone()
@@ -158,6 +162,7 @@ impl State {
         self.append_act(context, act);
         deleted.sealed.clear();
         deleted.bmc = None;
+        deleted.bmc_passwords.clear();
         self.put_deleted(deleted);
     }
 
@@ -166,7 +171,11 @@ impl State {
         let Some(known) = known.filter(|known| known.secrets().next().is_some()) else {
             return Ok(());
         };
-        if !Object::Machine(known.machine()).is_but_resealed(&Object::Machine(new.machine())) {
+        let mut passwords = known.bmc_passwords.iter().zip(&new.bmc_passwords);
+        if !Object::Machine(known.machine()).is_but_resealed(&Object::Machine(new.machine()))
+            || known.bmc_passwords.len() != new.bmc_passwords.len()
+            || !passwords.all(|(old, new)| old.owner().is_but_resealed(&new.owner()))
+        {
             return Err(invalid("sealed", "only the keys of secrets may change"));
         }
         self.put_deleted(DeletedMachine {

@@ -143,6 +143,11 @@ impl State {
             if let Object::Content(content) = &object {
                 self.unpack(context, &key, Some(content))?;
             }
+            if let (Some(Object::Machine(old)), Object::Machine(new)) = (old, &object)
+                && mode != PutMode::Reseal
+            {
+                self.follow_given_password(context, old, new);
+            }
             self.write_object(context, object);
             self.follow_change(context, old, kind, &key)?;
         }

@@ -22,20 +22,10 @@ const BIOS_BYTES_MAX: usize = 8 << 10;
 impl State {
     /// The BIOS settings that a machine should have. They outlast a claim, so its params do not count.
     pub fn wanted_bios(&self, machine: &Machine) -> Result<BiosSettings, Rejection> {
-        let params = resolve(
-            Some(machine),
-            |name| self.profile(name),
-            self.param(BIOS_PARAM).into_iter(),
-        );
-        let settings = match params.get(BIOS_PARAM).map(|found| found.value) {
-            None | Some(Kept::Plain(Value::Null)) => BiosSettings::new(),
-            Some(Kept::Plain(Value::Object(settings))) => settings.clone().into_iter().collect(),
-            Some(Kept::Sealed(_)) => {
-                return Err(invalid(
-                    BIOS_PARAM,
-                    "is a secure param, and Muster sets no secret BIOS values; move its secrets into another param",
-                ));
-            }
+        let if_secure = "is a secure param, and Muster sets no secret BIOS values; move its secrets into another param";
+        let settings = match self.hardware_param(machine, BIOS_PARAM, if_secure)? {
+            None => BiosSettings::new(),
+            Some(Value::Object(settings)) => settings.clone().into_iter().collect(),
             Some(_) => {
                 return Err(invalid(
                     BIOS_PARAM,
@@ -46,17 +36,36 @@ impl State {
         check_bios(&settings).map(|()| settings)
     }
 
+    /// The value of a param in a machine or its profiles, unless it is null.
+    pub(super) fn hardware_param<'a>(
+        &'a self,
+        machine: &'a Machine,
+        name: &str,
+        if_secure: &str,
+    ) -> Result<Option<&'a Value>, Rejection> {
+        let params = resolve(
+            Some(machine),
+            |name| self.profile(name),
+            self.param(name).into_iter(),
+        );
+        match params.get(name).map(|found| found.value) {
+            None | Some(Kept::Plain(Value::Null)) => Ok(None),
+            Some(Kept::Plain(value)) => Ok(Some(value)),
+            Some(Kept::Sealed(_)) => Err(invalid(name, if_secure)),
+        }
+    }
+
     pub(in crate::state) fn may_flash(&self, machine: Uuid) -> bool {
         self.power(machine).is_some_and(|power| power.may_flash)
     }
 
-    /// Whether a machine is getting firmware or BIOS settings, so that no claim should get it.
+    /// Whether a machine is getting firmware, BIOS settings, a BMC password or volumes, so that no claim should get it.
     pub fn is_being_serviced(&self, machine: Uuid) -> bool {
-        let open = self.power(machine).and_then(Power::open_order);
-        self.may_flash(machine)
-            || open.is_some_and(|order| {
-                matches!(order.action, PowerAction::Bios | PowerAction::Firmware)
-            })
+        self.may_flash(machine) || self.open_service(machine).is_some()
+    }
+
+    fn open_service(&self, machine: Uuid) -> Option<&'static str> {
+        self.power(machine)?.open_order()?.action.service()
     }
 
     /// Whether a firmware update is pending or followed, and so ends without a person.
@@ -82,18 +91,18 @@ impl State {
         }))
     }
 
-    /// As [`State::check_no_flash`], also for BIOS settings: their restart must not hit an install or a job step.
+    /// As [`State::check_no_flash`], also for BIOS settings and volumes: their restart must not hit an install or a job step.
     pub(in crate::state) fn check_not_being_serviced(
         &self,
         machine: Uuid,
     ) -> Result<(), Rejection> {
         self.check_no_flash(machine)?;
-        if !self.is_being_serviced(machine) {
+        let Some(service) = self.open_service(machine) else {
             return Ok(());
-        }
+        };
         let name = &self.named_machine(machine)?.name;
         Err(Rejection::Conflict(format!(
-            "machine `{name}` is getting BIOS settings; wait for that, or run `muster machines power cancel {name}`"
+            "machine `{name}` is getting {service}; wait for that, or run `muster machines power cancel {name}`"
         )))
     }
 
@@ -159,6 +168,10 @@ impl State {
             }
             BmcChange::Bios(settings) => check_bios(settings)?,
             BmcChange::Firmware(update) => self.check_update(update)?,
+            BmcChange::NewPassword | BmcChange::OwnPassword => {
+                self.check_account_is_own(self.named_machine(machine)?)?
+            }
+            BmcChange::Raid(_) => {}
         }
         let mut order = new_order(context, change.action());
         order.change = Some(Box::new(change));
@@ -203,6 +216,16 @@ impl State {
             }
             ChangeNote::FormerVersion(version) => order.former_version = Some(version.clone()),
             ChangeNote::FlashEnded => power.may_flash = false,
+            ChangeNote::SendsPassword(new) => self.keep_generated(context, &mut power, new)?,
+            ChangeNote::SendsVolumeChange(_) | ChangeNote::Erases(_) if order.ended.is_some() => {
+                return Err(Rejection::Conflict("the power action has ended".to_owned()));
+            }
+            ChangeNote::SendsVolumeChange(left) => {
+                (order.volume_changes_left, order.task) = (Some(*left), None);
+            }
+            ChangeNote::Erases(volumes) => {
+                self.start_volume_loss(by.machine, &mut order, volumes)?
+            }
         }
         power.order = Some(order);
         self.write_power(context, power);

@@ -28,7 +28,7 @@ impl State {
             return;
         }
         power.cleanup.take_if(|cleanup| {
-            cleanup.has_failed && order.phase == PowerPhase::Done && order.sets_all(&cleanup.bios)
+            cleanup.has_failed && order.phase == PowerPhase::Done && cleanup.is_overruled_by(order)
         });
         let mut cleanup = Cleanup {
             order: order.order,
@@ -45,8 +45,16 @@ impl State {
                 cleanup.has_failed = false;
             }
             Some(BmcChange::VirtualMedia) => cleanup.media = true,
-            Some(BmcChange::Firmware(_)) | None => {}
+            Some(BmcChange::Raid(_)) if order.volume_changes_left.is_some() => {
+                cleanup.raid = true;
+                cleanup.task.clone_from(&order.task);
+                cleanup.has_failed = false;
+            }
+            _ => {}
         }
+        cleanup.is_in_doubt |= self.supports(Feature::UnansweredChanges)
+            && matches!(order.action, PowerAction::Bios | PowerAction::Raid)
+            && order.may_be_unanswered();
         // Whoever cancels the boot into an install does not want the installer to start.
         let stops_install =
             order.phase == PowerPhase::Cancelled && self.active_install(power.machine).is_some();
@@ -102,17 +110,24 @@ impl State {
                 let retry = Cleanup {
                     order: cleanup.order,
                     bios: cleanup.bios,
+                    raid: cleanup.raid,
                     has_failed: true,
                     ..Cleanup::default()
                 };
                 power.cleanup = retry.is_needed().then_some(retry);
             }
             Some(why) => {
+                let is_about_raid = cleanup.raid;
                 power.cleanup = Some(cleanup);
                 if power.due_cleanup().is_some() {
                     let name = &self.named_machine(by.machine)?.name;
+                    let what = if is_about_raid {
+                        "changes of RAID volumes"
+                    } else {
+                        "BIOS settings"
+                    };
                     let why = format!(
-                        "BIOS settings of an unfinished action may still be pending ({why}); to accept them, run `muster machines power cancel {name}`, and try again"
+                        "{what} of an unfinished action may still be pending ({why}); to accept them, run `muster machines power cancel {name}`, and try again"
                     );
                     self.end_power(context, power, PowerPhase::Failed, &why, by.node);
                     return Ok(());
@@ -139,7 +154,7 @@ impl State {
 
 /// A new action decides whether the machine runs. If it does not get as far as that, it owes the start.
 pub(super) fn hand_over_start(power: &mut Power, order: &mut PowerOrder) {
-    if order.action != PowerAction::Eject {
+    if !matches!(order.action, PowerAction::Eject | PowerAction::Password) {
         order.has_powered_off = drop_start(power) && !order.action.ends_off();
     }
 }
@@ -178,6 +193,8 @@ fn may_be_shutting_down(order: &PowerOrder) -> bool {
 fn main_action(cleanup: &Cleanup) -> PowerAction {
     if !cleanup.bios.is_empty() {
         PowerAction::Bios
+    } else if cleanup.raid {
+        PowerAction::Raid
     } else if cleanup.power_on {
         PowerAction::On
     } else {

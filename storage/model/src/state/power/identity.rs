@@ -32,7 +32,11 @@ impl State {
                 )
             ));
         }
-        let serial = self.mark_of_serial(identity.serial.as_ref()?)?;
+        let serial = identity.serial.as_ref()?;
+        if let Some(why) = self.unexpected_serial(machine, serial) {
+            return Some(why);
+        }
+        let serial = self.mark_of_serial(serial)?;
         let tables = [&self.discovery.marks, &self.discovery.labelled];
         if tables
             .iter()

@@ -13,8 +13,8 @@ use crate::journal::Act;
 use crate::state::Plan;
 use crate::state::table::{Context, State};
 use crate::{
-    Actor, Command, Feature, LOCAL, Machine, Object, ObjectKind, PoolPhase, PowerAction, Run, Task,
-    Work,
+    Actor, BmcChange, Command, Feature, LOCAL, Machine, Object, ObjectKind, PoolPhase, PowerAction,
+    Run, Task, Work,
 };
 
 /// What a command does to a machine, the worst first.
@@ -166,7 +166,7 @@ impl State {
                     .collect()
             }
             Command::Power(command) => {
-                Vec::from_iter(shut_down_by(command).and_then(|uuid| of_uuid(uuid, Harm::Shutdown)))
+                Vec::from_iter(harm_of_power(command).and_then(|(uuid, harm)| of_uuid(uuid, harm)))
             }
             Command::Job(command) => match &**command {
                 JobCommand::Order(order) => self.risks_of_order(order, by),
@@ -350,9 +350,10 @@ impl State {
             let harm = match &step.work {
                 _ if job.destroys(number) => Harm::Erase,
                 Work::Boot(bootenv) if bootenv != LOCAL => Harm::BootOther,
-                Work::Bios | Work::Firmware(_) | Work::Power(PowerAction::Shutdown) => {
-                    Harm::Shutdown
-                }
+                Work::Bios
+                | Work::Firmware(_)
+                | Work::Raid
+                | Work::Power(PowerAction::Shutdown) => Harm::Shutdown,
                 _ if job
                     .task(number)
                     .is_some_and(|task| self.adds_purpose(task, machine)) =>
@@ -473,9 +474,14 @@ impl State {
     }
 }
 
-/// The machine whose OS a command may shut down.
-fn shut_down_by(command: &PowerCommand) -> Option<Uuid> {
+/// The machine whose OS a command may shut down or erase.
+fn harm_of_power(command: &PowerCommand) -> Option<(Uuid, Harm)> {
     let (machine, action) = match command {
+        PowerCommand::Change {
+            machine,
+            change: BmcChange::Raid(raid),
+            ..
+        } if raid.may_erase => return Some((*machine, Harm::Erase)),
         PowerCommand::Order {
             machine, action, ..
         } => (*machine, *action),
@@ -486,9 +492,9 @@ fn shut_down_by(command: &PowerCommand) -> Option<Uuid> {
     };
     matches!(
         action,
-        PowerAction::Shutdown | PowerAction::Bios | PowerAction::Firmware
+        PowerAction::Shutdown | PowerAction::Bios | PowerAction::Firmware | PowerAction::Raid
     )
-    .then_some(machine)
+    .then_some((machine, Harm::Shutdown))
 }
 
 impl Harm {

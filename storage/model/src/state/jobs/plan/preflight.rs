@@ -5,7 +5,10 @@ use std::fmt;
 
 use super::{ERASE_DISKS, Plan};
 use crate::state::State;
-use crate::{BIOS_PARAM, Block, Environment, Job, LOCAL, Machine, Run, Task, Work};
+use crate::{
+    BIOS_PARAM, Block, Environment, Job, JobStep, LOCAL, Machine, RAID_PARAM, Rejection, Run, Task,
+    Work,
+};
 
 const NO_NEW_AGENT: &str =
     "its new system would have no agent; run `muster params set install-agent true`";
@@ -144,7 +147,12 @@ fn of_agents(state: &State, job: &Job, run: &Run, machine: &Machine, found: &mut
                 continue;
             }
             Work::Boot(name) if name != LOCAL => (environment, lacks) = (Environment::Memory, None),
-            Work::Power(_) | Work::Approve(_) | Work::Bios | Work::Firmware(_) => continue,
+            Work::Power(_)
+            | Work::Approve(_)
+            | Work::Bios
+            | Work::Firmware(_)
+            | Work::BmcPassword
+            | Work::Raid => continue,
             Work::Boot(_) => (environment, lacks) = (Environment::System, system_lacks.clone()),
             Work::Task(_) if step.delegate.is_some() => continue,
             Work::Task(_) | Work::Reboot => {}
@@ -183,7 +191,24 @@ fn of_tasks(state: &State, job: &Job, run: &Run, machine: &Machine, found: &mut 
             found.add_to(number, why);
         }
         if step.work == Work::Bios && !kept.contains(&BIOS_PARAM.to_owned()) {
-            of_bios(state, job, number, machine, found);
+            let has_settings = state.wanted_bios(machine).map(|wanted| !wanted.is_empty());
+            of_hardware_param(
+                job,
+                number,
+                (BIOS_PARAM, "BIOS settings"),
+                has_settings,
+                found,
+            );
+        }
+        if step.work == Work::Raid && !kept.contains(&RAID_PARAM.to_owned()) {
+            let has_volumes = state.wanted_volumes(machine).map(|wanted| wanted.is_some());
+            of_hardware_param(
+                job,
+                number,
+                (RAID_PARAM, "RAID volumes"),
+                has_volumes,
+                found,
+            );
         }
         let Some(task) = job.task(number) else {
             continue;
@@ -221,19 +246,28 @@ fn of_tasks(state: &State, job: &Job, run: &Run, machine: &Machine, found: &mut 
     }
 }
 
-fn of_bios(state: &State, job: &Job, step: usize, machine: &Machine, found: &mut PreflightErrors) {
-    let is_in_step = job
-        .steps
-        .get(step)
-        .is_some_and(|step| step.params.contains_key(BIOS_PARAM));
-    if is_in_step || job.params.contains_key(BIOS_PARAM) {
-        found.add_to(step, format!("the step `bios` takes `{BIOS_PARAM}` only from the machine and its profiles; set it there"));
+/// Checks the param of a step `bios` or `raid`. `what` is what it has, for people.
+fn of_hardware_param(
+    job: &Job,
+    step: usize,
+    (param, what): (&str, &str),
+    is_set: Result<bool, Rejection>,
+    found: &mut PreflightErrors,
+) {
+    let Some(JobStep { work, params, .. }) = job.steps.get(step) else {
+        return;
+    };
+    if params.contains_key(param) || job.params.contains_key(param) {
+        found.add_to(step, format!("the step `{work}` takes `{param}` only from the machine and its profiles; set it there"));
     }
-    match state.wanted_bios(machine) {
+    match is_set {
         Err(why) => found.add_to(step, why.to_string()),
         // A condition may be there to spare such a machine.
-        Ok(wanted) if wanted.is_empty() && job.conditions(step).next().is_none() => {
-            found.add_to(step, format!("it has no wanted BIOS settings; set the param `{BIOS_PARAM}` in one of its profiles"));
+        Ok(false) if job.conditions(step).next().is_none() => {
+            found.add_to(
+                step,
+                format!("it has no wanted {what}; set the param `{param}` in one of its profiles"),
+            );
         }
         Ok(_) => {}
     }

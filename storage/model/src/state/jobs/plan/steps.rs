@@ -284,6 +284,10 @@ impl<'a> Layout<'a, '_> {
             self.add_work(Work::Firmware(Box::new(update)), FIRMWARE_SECS, scope);
         } else if step.bios {
             self.add_work(Work::Bios, FIRMWARE_SECS, scope);
+        } else if step.bmc_password {
+            self.add_work(Work::BmcPassword, BOOT_SECS, scope);
+        } else if step.raid {
+            self.add_work(Work::Raid, FIRMWARE_SECS, scope);
         } else if let Some(question) = &step.approve {
             self.add_work(Work::Approve(question.clone()), 0, scope);
         } else if step.reboot {

@@ -52,6 +52,11 @@ classify! {
 
 classify! { ClaimCommand touches: Offer Withdraw Claim Release Finish Reseal Extend Expire Transfer Seal Rebuild; }
 classify! { JobCommand touches: Order Steer Delete Start Appeared Report Tidy Invite Enroll Bind Dismiss; spares: Reseal; }
-classify! { PowerCommand touches: Order Cancel Take Report Saw SawHealth Forget Resume Change Note TakeForCleanup EndCleanup ConfirmFlashEnded; }
+classify! {
+    PowerCommand
+    touches: Order Cancel Take Report Saw SawHealth Forget Resume Change Note TakeForCleanup EndCleanup ConfirmFlashEnded;
+    // A machine without a MAC has no OS.
+    spares: ReserveLogins ResealPassword SawMacs;
+}
 classify! { DiscoveryCommand touches: Found Inventory Judge Ignore Forget Expire ForgetMarks; }
 classify! { LifecycleCommand touches: Maintenance Retirement KeepPruned RestoreDisk PurgeSecrets ResealSecrets ReportHostKeys; }

@@ -55,6 +55,7 @@ impl History {
                 state: None,
                 identity: power::identity("S1"),
                 problem: None,
+                login: None,
             }]),
             _ => return self.update_firmware(machine),
         };

@@ -1,12 +1,12 @@
 //! Each disk has a state of its own, and a release must erase all that may have its holder's data.
 
-use muster_model::command::{DiscoveryCommand, LifecycleCommand};
-use muster_model::{Command, Disk, Feature, ObjectKind, Status};
+use muster_model::command::{Claimant, DiscoveryCommand, LifecycleCommand, PowerCommand};
+use muster_model::{ChangeNote, Command, Disk, Feature, ObjectKind, PowerPhase, PowerStep, Status};
 use serde_json::{Value, json};
 
 use crate::machines::jobs::claims::{claim, claim_with, offer, release, release_by_name};
 use crate::machines::jobs::{enroll, site_with_schema};
-use crate::machines::{World, disk, has, mac, server_with};
+use crate::machines::{World, bmc, bmc_changes, disk, has, mac, power, server_with};
 use crate::site::member;
 
 const ALL: [&str; 4] = ["DISK1", "DATA", "LUN", "STICK"];
@@ -121,6 +121,44 @@ fn an_install_and_a_release_mark_each_disk() {
     world.succeed("m1");
     assert_eq!(world.disk_words(), "DATA=erased DISK1=erased");
     has(world.status("m1"), "erased: ");
+}
+
+/// `m1` is installed, and a node is about to delete RAID volumes.
+fn before_volume_loss() -> (World, Claimant) {
+    let mut world = lab(&json!({"install-storage": layout(true)}));
+    world.run(claim("a", 1));
+    world.install_with_agent();
+    world.run(world.changed("m1", json!({"bmc": bmc("10.0.1.1")})));
+    let machine = world.uuid("m1");
+    let raid = json!({"raid": {"volumes": [], "may_erase": true, "disks_with_data": []}});
+    world.run(bmc_changes::change(machine, raid));
+    let by = world.take(world.node(1, machine), PowerStep::Configure);
+    (world, by)
+}
+
+fn erases(by: Claimant, volume: &str) -> PowerCommand {
+    PowerCommand::Note {
+        by,
+        note: ChangeNote::Erases(vec![vec![volume.to_owned()]]),
+    }
+}
+
+#[test]
+fn the_disk_of_a_deleted_volume_is_in_doubt_first_and_then_gone() {
+    let (mut world, by) = before_volume_loss();
+    world.run(erases(by, "disk1"));
+    assert_eq!(world.disk_words(), "DATA=data DISK1=partly_written");
+    world.run(power::report(by, PowerPhase::Done));
+    assert_eq!(world.disk_words(), "DATA=data");
+}
+
+#[test]
+fn a_volume_that_the_layout_keeps_is_not_deleted() {
+    let (mut world, by) = before_volume_loss();
+    for volume in ["DATA", "NOT-IN-THE-INVENTORY"] {
+        world.refuses(erases(by, volume), "which the storage layout keeps");
+    }
+    assert_eq!(world.disk_words(), "DATA=data DISK1=os");
 }
 
 #[test]

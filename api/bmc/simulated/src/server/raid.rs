@@ -1,0 +1,294 @@
+//! RAID controllers. Resources follow the mockups of HewlettPackard/ilo-redfish-emulator and NVIDIA/libredfish, and
+//! Dell's jobs follow its CreateVirtualDiskREDFISH.py.
+
+use std::time::Duration;
+
+use serde_json::{Value, json};
+use tokio::time::Instant;
+
+use super::flash::Phase;
+use super::tasks::{JOBS, TASKS, show_dell_job};
+use super::{Harm, Server};
+use crate::{Call, Reply, Simulated, link};
+
+/// How long a job runs that needs no restart.
+const REAL_TIME: Duration = Duration::from_secs(8);
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ControllerKind {
+    /// It acts at once, and makes no task.
+    Standard,
+    /// The same, but it needs `DisplayName`, and lists its volumes only after a POST.
+    Hpe,
+    /// A job acts while the machine runs.
+    Perc,
+    /// A job acts at the next start. It wants `Drives` outside `Links`, and no size.
+    Boss,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Volume {
+    pub name: String,
+    /// Null for a drive that is passed through.
+    pub level: Value,
+    /// The numbers of its drives.
+    pub drives: Vec<usize>,
+    pub wwn: String,
+    /// Whether its owner would miss it.
+    pub has_data: bool,
+}
+
+enum Change {
+    Create(Volume),
+    Delete(String),
+}
+
+struct Job {
+    id: String,
+    change: Change,
+    /// None while it waits for a restart.
+    ends_at: Option<Instant>,
+}
+
+pub struct Controller {
+    pub kind: ControllerKind,
+    pub id: &'static str,
+    pub model: &'static str,
+    pub levels: &'static [&'static str],
+    /// The size of each drive in GB, and its `MediaType`.
+    pub drives: Vec<(u64, &'static str)>,
+    pub volumes: Vec<Volume>,
+    job: Option<Job>,
+}
+
+impl Controller {
+    pub fn new(
+        kind: ControllerKind,
+        id: &'static str,
+        model: &'static str,
+        drives: Vec<(u64, &'static str)>,
+    ) -> Self {
+        let levels: &[&str] = match drives.len() {
+            2 => &["RAID0", "RAID1"],
+            _ => &["RAID0", "RAID1", "RAID5", "RAID6", "RAID10"],
+        };
+        Self {
+            kind,
+            id,
+            model,
+            levels,
+            drives,
+            volumes: Vec::new(),
+            job: None,
+        }
+    }
+
+    pub fn has_job(&self) -> bool {
+        self.job.is_some()
+    }
+
+    fn path(&self, system: &str) -> String {
+        format!("{system}/Storage/{}", self.id)
+    }
+
+    fn drive_path(&self, system: &str, number: usize) -> String {
+        format!("{}/Drives/Disk.Bay.{number}:{}", self.path(system), self.id)
+    }
+
+    fn show(&self, bmc: &mut Simulated, system: &str, is_found: bool) {
+        let (path, list) = (self.path(system), format!("{}/Volumes", self.path(system)));
+        let drives = Vec::from_iter(self.drives.iter().enumerate().map(|(number, (size, media))| {
+            bmc.add(&self.drive_path(system, number), json!({
+                "CapacityBytes": size * 1_000_000_000, "MediaType": media, "Protocol": "SATA", "HotspareType": "None",
+                "SerialNumber": format!("{}-{number}", self.id), "Status": {"State": "Enabled", "Health": "OK"},
+            }))
+        }));
+        let chip = json!({"Model": self.model, "SupportedRAIDTypes": self.levels});
+        bmc.add_member(&path, json!({"Name": self.model, "StorageControllers": [chip], "Drives": drives, "Volumes": link(&list)}));
+        bmc.resources.retain(|path, _| !path.starts_with(&list));
+        if self.kind == ControllerKind::Hpe && !is_found {
+            return;
+        }
+        let times = match self.kind {
+            ControllerKind::Perc => json!({"SupportedValues": ["Immediate", "OnReset"]}),
+            ControllerKind::Boss => json!({"SupportedValues": ["OnReset"]}),
+            _ => Value::Null,
+        };
+        bmc.add(
+            &list,
+            json!({"Members": [], "@Redfish.OperationApplyTimeSupport": times}),
+        );
+        for volume in &self.volumes {
+            let drives = Vec::from_iter(
+                volume
+                    .drives
+                    .iter()
+                    .map(|number| link(&self.drive_path(system, *number))),
+            );
+            bmc.add_member(&format!("{list}/{}", volume.wwn), json!({
+                "Name": volume.name, "RAIDType": volume.level, "Links": {"Drives": drives},
+                "VolumeType": volume.level.is_null().then_some("RawDevice"), "Status": {"Health": "OK"},
+                "Identifiers": [{"DurableName": volume.wwn.to_uppercase(), "DurableNameFormat": "NAA"}],
+            }));
+        }
+    }
+
+    fn judge_creation(&self, system: &str, body: &Value, wwn: String) -> Result<Volume, Reply> {
+        let drives = match self.kind {
+            ControllerKind::Boss | ControllerKind::Perc => &body["Drives"],
+            _ => &body["Links"]["Drives"],
+        };
+        let name = if self.kind == ControllerKind::Hpe {
+            "DisplayName"
+        } else {
+            "Name"
+        };
+        let name = body[name]
+            .as_str()
+            .filter(|text| text.len() <= 15)
+            .ok_or_else(|| Reply::missing(name))?;
+        let number_of = |drive: &Value| {
+            (0..self.drives.len()).find(|number| *drive == link(&self.drive_path(system, *number)))
+        };
+        let drives = drives
+            .as_array()
+            .and_then(|drives| Option::<Vec<_>>::from_iter(drives.iter().map(number_of)));
+        let drives = drives.ok_or_else(|| Reply::missing("Drives"))?;
+        let mut arrays = self.volumes.iter().filter(|volume| !volume.level.is_null());
+        let is_used = arrays.any(|volume| volume.drives.iter().any(|drive| drives.contains(drive)));
+        let has_level = self.levels.iter().any(|level| body["RAIDType"] == *level);
+        if is_used
+            || !has_level
+            || self.kind == ControllerKind::Boss && !body["CapacityBytes"].is_null()
+        {
+            return Err(Reply::explained(
+                400,
+                "PropertyValueConflict",
+                "The volume cannot be created with these values.",
+            ));
+        }
+        Ok(Volume {
+            name: name.to_owned(),
+            level: body["RAIDType"].clone(),
+            drives,
+            wwn,
+            has_data: false,
+        })
+    }
+
+    fn apply(&mut self, change: Change, harm: &mut Vec<Harm>) {
+        let lost = self.volumes.extract_if(.., |volume| match &change {
+            Change::Create(new) => volume.drives.iter().any(|drive| new.drives.contains(drive)),
+            Change::Delete(wwn) => volume.wwn == *wwn,
+        });
+        harm.extend(
+            lost.filter(|volume| volume.has_data)
+                .map(|_| Harm::VolumeLost),
+        );
+        if let Change::Create(new) = change {
+            self.volumes.push(new);
+        }
+    }
+
+    fn show_job(&self, bmc: &mut Simulated, id: &str, phase: Phase) {
+        show_dell_job(bmc, id, &format!("Configure: {}", self.id), phase);
+    }
+}
+
+impl Server {
+    pub(super) fn advance_raid(&mut self, bmc: &mut Simulated) {
+        let is_found = self.has_finished_post(bmc);
+        for controller in &mut self.controllers {
+            if let Some(job) = controller
+                .job
+                .take_if(|job| job.ends_at.is_some_and(|at| at <= Instant::now()))
+            {
+                controller.show_job(bmc, &job.id, Phase::Active);
+                controller.apply(job.change, &mut self.harm);
+            }
+            controller.show(bmc, &self.system, is_found);
+        }
+    }
+
+    pub(super) fn begin_raid_jobs(&mut self, bmc: &mut Simulated) {
+        for controller in &mut self.controllers {
+            let Some(job) = controller.job.as_mut() else {
+                continue;
+            };
+            job.ends_at = self.post_ends_at;
+            let id = job.id.clone();
+            controller.show_job(bmc, &id, Phase::Writing);
+        }
+    }
+
+    pub(super) fn runs_raid_job(&self) -> bool {
+        let mut jobs = self
+            .controllers
+            .iter()
+            .filter_map(|controller| controller.job.as_ref());
+        jobs.any(|job| job.ends_at.is_some())
+    }
+
+    pub(super) fn write_raid(&mut self, bmc: &mut Simulated, call: &Call) -> Option<Reply> {
+        if call.is_action("DellJobService.DeleteJobQueue") {
+            return self.delete_raid_job(bmc, call.body["JobID"].as_str()?);
+        }
+        let (is_found, system) = (self.has_finished_post(bmc), &self.system);
+        let (controller, rest) = self.controllers.iter_mut().find_map(|controller| {
+            let rest = call
+                .path
+                .strip_prefix(&format!("{}/Volumes", controller.path(system)))?;
+            Some((controller, rest))
+        })?;
+        if !is_found || controller.job.is_some() {
+            return Some(Reply::explained(
+                400,
+                "IDRAC.2.8.STOR023",
+                "The controller is not ready, or has a job already.",
+            ));
+        }
+        let number = bmc.done.len();
+        let (change, word) = match (call.method, rest.strip_prefix('/')) {
+            ("DELETE", Some(wwn)) => (Change::Delete(wwn.to_owned()), "DeleteVolume"),
+            ("POST", None) => match controller.judge_creation(
+                system,
+                &call.body,
+                format!("6d0946606b2c7a00{number:016x}"),
+            ) {
+                Ok(volume) => (Change::Create(volume), "Volume"),
+                Err(refusal) => return Some(refusal),
+            },
+            _ => return None,
+        };
+        bmc.done.push(word.to_owned());
+        let (ends_at, phase) = match controller.kind {
+            ControllerKind::Perc => (Some(Instant::now() + REAL_TIME), Phase::Writing),
+            ControllerKind::Boss => (None, Phase::Staged),
+            _ => {
+                controller.apply(change, &mut self.harm);
+                return Some(Reply::new(201, Value::Null));
+            }
+        };
+        let id = format!("JID_3000000000{number:02}");
+        controller.show_job(bmc, &id, phase);
+        let location = format!("{TASKS}/{id}");
+        controller.job = Some(Job {
+            id,
+            change,
+            ends_at,
+        });
+        Some(Reply::new(202, Value::Null).with("location", location))
+    }
+
+    fn delete_raid_job(&mut self, bmc: &mut Simulated, id: &str) -> Option<Reply> {
+        let mut jobs = self
+            .controllers
+            .iter_mut()
+            .map(|controller| &mut controller.job);
+        jobs.find_map(|job| job.take_if(|job| job.id == id && job.ends_at.is_none()))?;
+        for list in [TASKS, JOBS] {
+            bmc.remove_member(&format!("{list}/{id}"));
+        }
+        Some(Reply::empty())
+    }
+}
