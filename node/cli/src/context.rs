@@ -4,10 +4,10 @@ use std::io;
 
 use muster_client::Client;
 
+use crate::context_ca::ContextCa;
 use crate::hints::Hints;
 use crate::host::Host;
 use crate::output::Printer;
-use crate::trust::ContextCa;
 
 /// What every command needs.
 pub struct Context {

@@ -22,6 +22,7 @@ mod confirm;
 mod connection;
 mod content;
 mod context;
+mod context_ca;
 mod context_store;
 mod contexts;
 mod dhcp;
@@ -209,7 +210,7 @@ fn execute(
         printer,
         host,
         hints: hints.clone(),
-        ca: trust::ContextCa::of(connection),
+        ca: context_ca::ContextCa::of(connection),
     };
     reserve::set_data_dir(&connection.data_dir);
     if let Some(ca) = &context.ca {

@@ -4,7 +4,6 @@
 
 pub mod authority;
 mod probe;
-mod rotation;
 
 use std::time::Duration;
 
@@ -16,7 +15,6 @@ use crate::context_store::{Site, Store};
 use crate::{Error, confirm};
 pub use authority::Authority;
 use authority::Fingerprint;
-pub use rotation::ContextCa;
 
 const HOW_TO_CHECK: &str = "To see the true fingerprint, run this on a node:\n  \
     sudo openssl x509 -noout -fingerprint -sha256 -in /var/lib/muster/ca.pem\n\

@@ -10,7 +10,7 @@ use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject as _;
 use sha2::{Digest as _, Sha256};
 
-use crate::{Error, files};
+use crate::{Error, file_text};
 
 /// How many octets make a line of 64 characters (RFC 7468 §2).
 const LINE_OCTETS: usize = 48;
@@ -36,7 +36,7 @@ impl Authority {
 
     /// Reads a PEM file.
     pub fn read(path: &Path) -> Result<Self, Error> {
-        Self::parse(&files::text(path)?).ok_or_else(|| {
+        Self::parse(&file_text::text(path)?).ok_or_else(|| {
             Error::Usage(format!(
                 "{} contains no certificate; copy ca.pem from the data directory of a node",
                 path.display()

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use muster_bmc::order::{Controller as _, Ending, NewPassword};
-use muster_bmc::{Logins, Password};
+use muster_bmc::{Logins, NodeRefusals, Password};
 use muster_model::{Bmc, KeptPassword, LoginOutcome, PowerPhase, Sha256, Timestamp};
 use serde_json::json;
 use tokio::time::{sleep, timeout};
@@ -157,4 +157,44 @@ async fn two_wrong_passwords_are_all_that_a_session_sends() {
         assert_eq!(bench.controller().refused_logins, 2);
     })
     .await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_sessions_of_one_node_share_their_two_refusals() {
+    let (bench, of_node) = (Bench::start(delivered(Ilo5)).await, NodeRefusals::default());
+    for refused in [2, 4] {
+        for _ in 0..3 {
+            let logins = Logins::from("wrong".to_owned()).sharing(of_node.clone());
+            bench.session_with(logins).status().await.unwrap_err();
+        }
+        assert_eq!(bench.controller().refused_logins, refused);
+        sleep(Duration::from_secs(66)).await;
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_generated_password_that_somebody_gives_back_is_not_outdated() {
+    let bench = Bench::start(delivered(Ilo5)).await;
+    let original = Password {
+        id: Sha256::of(b"original"),
+        has_worked: true,
+        ..password(&bench.password, true)
+    };
+    let mut session = bench.session_with(Logins::new(
+        password(&bench.password, false),
+        vec![original],
+    ));
+    session.status().await.unwrap();
+    assert_eq!(session.target().logins().outcome(Timestamp(0)).outdated, []);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_bmc_that_would_cut_the_password_gets_none() {
+    let bench = Bench::start(delivered(Supermicro)).await;
+    bench.controller().at("/redfish/v1/AccountService")["MaxPasswordLength"] = 14.into();
+    has_failed(
+        &rotate(&bench, &mut turns(&bench)).await.0,
+        "at most 14 characters",
+    );
+    bench.is_untouched();
 }

@@ -213,3 +213,16 @@ async fn a_cancel_leaves_no_job_for_the_next_restart() {
     is_done(&bench.clean_up(&cleanup, &Source::default()).await);
     assert!(!bench.controller().server().controllers[1].has_job());
 }
+
+#[tokio::test(start_paused = true)]
+async fn any_drive_may_have_the_os_of_a_machine_without_an_inventory() {
+    let bench = Bench::start(delivered(Supermicro)).await;
+    let change = RaidChange {
+        volumes: RaidVolume::read_all(&os_and_data(Supermicro)).unwrap(),
+        has_unnamed_data: true,
+        ..RaidChange::default()
+    };
+    let order = order("raid", json!(BmcChange::Raid(change)));
+    has_failed(&bench.run(&order, &Source::default()).await, "--erase");
+    bench.is_untouched();
+}

@@ -2,10 +2,10 @@
 
 use muster_client::Client;
 
-use super::{Authority, ask_for_authority};
 use crate::Error;
 use crate::connection::Connection;
 use crate::context_store::Store;
+use crate::trust::{Authority, ask_for_authority};
 
 /// The file with the CAs of the context that a command uses.
 pub struct ContextCa {
