@@ -100,7 +100,10 @@ suites=(
     dnsmasq-base
     tcpdump         # captures what they answer
     bind9-dnsutils  # dig
-    bind9           # takes the DNS updates of a zone
+    bind9           # these three take the DNS updates of a zone
+    knot
+    pdns-server
+    pdns-backend-sqlite3
     fdisk           # partitions an image of the tests
     squashfs-tools  # packs the rescue system
     kmod            # lists its drivers, for arm64
@@ -245,7 +248,7 @@ fi
 "${install[@]}" -qq "${missing[@]}" >/dev/null
 # And this keeps them from starting when the system does. Those that ran before are left alone.
 if command -v systemctl >/dev/null; then
-    for pair in bind9:named rsyslog:rsyslog openipmi:openipmi ipmitool:ipmievd webhook:webhook prometheus:prometheus etcd-server:etcd isc-dhcp-server:isc-dhcp-server isc-dhcp-relay:isc-dhcp-relay kea-dhcp4-server:kea-dhcp4-server nginx-light:nginx tftpd-hpa:tftpd-hpa; do
+    for pair in bind9:named knot:knot pdns-server:pdns rsyslog:rsyslog openipmi:openipmi ipmitool:ipmievd webhook:webhook prometheus:prometheus etcd-server:etcd isc-dhcp-server:isc-dhcp-server isc-dhcp-relay:isc-dhcp-relay kea-dhcp4-server:kea-dhcp4-server nginx-light:nginx tftpd-hpa:tftpd-hpa; do
         [[ " ${missing[*]} " != *" ${pair%:*} "* ]] || systemctl disable --quiet "${pair#*:}" || true
     done
 fi
