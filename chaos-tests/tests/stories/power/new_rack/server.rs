@@ -1,7 +1,7 @@
 //! A factory-new server with the simulated BMC of its vendor. It says to the nodes what the discovery system and the
 //! installer of images say.
 
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
@@ -51,7 +51,7 @@ impl Server {
     }
 
     pub fn bmc(&self) -> MutexGuard<'_, Simulated> {
-        let mut bmc = self.bmc.lock().unwrap();
+        let mut bmc = self.bmc.lock().unwrap_or_else(PoisonError::into_inner);
         bmc.pass_time();
         bmc
     }
