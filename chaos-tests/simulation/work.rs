@@ -67,6 +67,7 @@ fn proposal(client: usize, if_match: Option<Revision>, command: Command) -> Prop
         origin: None,
         if_match,
         overridden: Vec::new(),
+        tenant_network: false,
         remember: None,
         command,
     }
@@ -494,6 +495,7 @@ pub fn keep_house(world: &Arc<World>, node: u64, cluster: &Cluster, dead: &Cance
                     origin: None,
                     if_match: None,
                     overridden: Vec::new(),
+                    tenant_network: false,
                     remember: None,
                     command,
                 };

@@ -95,6 +95,7 @@ suites=(
     prometheus      # scrapes nodes of the tests; promtool checks deploy/monitoring
     isc-dhcp-server # servers whose leases Muster takes over, and gives back
     kea-dhcp4-server
+    kea-dhcp-ddns-server
     isc-dhcp-relay  # relays DHCPv6
     radvd           # an IPv6 router beside the nodes
     dnsmasq-base
@@ -104,6 +105,7 @@ suites=(
     knot
     pdns-server
     pdns-backend-sqlite3
+    sqlite3
     fdisk           # partitions an image of the tests
     squashfs-tools  # packs the rescue system
     kmod            # lists its drivers, for arm64
@@ -248,7 +250,7 @@ fi
 "${install[@]}" -qq "${missing[@]}" >/dev/null
 # And this keeps them from starting when the system does. Those that ran before are left alone.
 if command -v systemctl >/dev/null; then
-    for pair in bind9:named knot:knot pdns-server:pdns rsyslog:rsyslog openipmi:openipmi ipmitool:ipmievd webhook:webhook prometheus:prometheus etcd-server:etcd isc-dhcp-server:isc-dhcp-server isc-dhcp-relay:isc-dhcp-relay kea-dhcp4-server:kea-dhcp4-server nginx-light:nginx tftpd-hpa:tftpd-hpa; do
+    for pair in bind9:named knot:knot pdns-server:pdns rsyslog:rsyslog openipmi:openipmi ipmitool:ipmievd webhook:webhook prometheus:prometheus etcd-server:etcd isc-dhcp-server:isc-dhcp-server isc-dhcp-relay:isc-dhcp-relay kea-dhcp4-server:kea-dhcp4-server kea-dhcp-ddns-server:kea-dhcp-ddns-server nginx-light:nginx tftpd-hpa:tftpd-hpa; do
         [[ " ${missing[*]} " != *" ${pair%:*} "* ]] || systemctl disable --quiet "${pair#*:}" || true
     done
 fi

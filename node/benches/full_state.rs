@@ -287,6 +287,7 @@ async fn write(cluster: &Cluster, command: Command) {
         origin: None,
         if_match: None,
         overridden: Vec::new(),
+        tenant_network: false,
         remember: None,
         command,
     };

@@ -4,13 +4,18 @@
 //! DNS itself which records are Muster's, and `reconciler` sends the difference. ADR 47 has the reasons.
 
 mod connection;
+mod handover;
 mod markers;
 mod names;
+mod one_name;
 mod plan;
 mod queue;
+mod reader;
 mod reconciler;
 mod server_zone;
 pub mod status;
+mod survey;
+mod transfer;
 mod tsig;
 pub mod wanted;
 mod worker;
@@ -22,6 +27,7 @@ use std::time::Duration;
 use muster_raft::Cluster;
 use muster_storage::State;
 use muster_storage::model::Zone;
+use muster_types::zones::NameHandover;
 use parking_lot::Mutex;
 use tokio::task::{AbortHandle, JoinSet};
 
@@ -36,6 +42,8 @@ pub struct Publisher {
     cluster: Cluster,
     /// By the name of the zone.
     workers: Arc<Mutex<BTreeMap<String, Running>>>,
+    /// A survey has all names of its zone in memory, so one runs at a time.
+    survey_turn: Arc<tokio::sync::Mutex<()>>,
 }
 
 /// The task of one zone.
@@ -52,6 +60,7 @@ impl Publisher {
         Self {
             cluster,
             workers: Arc::default(),
+            survey_turn: Arc::default(),
         }
     }
 
@@ -60,6 +69,12 @@ impl Publisher {
         let workers = self.workers.lock();
         let all = workers.values();
         all.map(|worker| worker.status.current()).collect()
+    }
+
+    /// Compares a zone with its server. Any node can, also while the zone is paused.
+    pub async fn survey(&self, zone: &Zone) -> Result<NameHandover, String> {
+        let _turn = self.survey_turn.lock().await;
+        survey::of(&self.cluster, zone).await
     }
 
     /// Keeps one task running for each zone that publishes. They end when this future is dropped.
@@ -109,6 +124,7 @@ fn publishing_zones(state: &State) -> Vec<Zone> {
         .map(|zone| Zone {
             name: zone.name.clone(),
             ttl_secs: zone.ttl_secs,
+            adopt_names: zone.adopt_names,
             update_servers: zone.update_servers.clone(),
             tsig_key: zone.tsig_key.clone(),
             tsig_algorithm: zone.tsig_algorithm,

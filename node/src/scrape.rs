@@ -175,7 +175,7 @@ const DNS_UPDATE_DELAY: Family = (
 );
 const DNS_UPDATE_NAMES: Family = (
     "muster_dns_update_names",
-    "Names and addresses that a zone publishes, by zone and state: published, waiting, conflict, refused, no_zone; only on the leader",
+    "Names and addresses that a zone publishes, by zone and state: published, waiting, conflict, refused, no_zone, unknown; only on the leader",
 );
 
 /// All of them.
@@ -325,6 +325,7 @@ pub fn of_dns_updates(zones: &[ZoneStatus]) -> String {
             ("conflict", Unpublished::total(&status.conflicts)),
             ("refused", Unpublished::total(&status.refused)),
             ("no_zone", Unpublished::total(&status.without_zone)),
+            ("unknown", Unpublished::total(&status.unknown)),
         ];
         counts.map(|(state, count)| ([("zone", status.zone.as_str()), ("state", state)], count))
     });

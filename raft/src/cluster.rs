@@ -112,6 +112,7 @@ impl Cluster {
             origin: None,
             if_match: None,
             overridden: Vec::new(),
+            tenant_network: false,
             remember: None,
             command,
         }

@@ -184,6 +184,7 @@ fn apply(
             .then(|| Box::new(origin.clone())),
         if_match: None,
         overridden: Vec::new(),
+        tenant_network: false,
         remember: None,
         command,
     });

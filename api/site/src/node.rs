@@ -7,10 +7,12 @@ use futures::future::BoxFuture;
 use ipnet::Ipv4Net;
 use muster_raft::{Cluster, Error};
 use muster_storage::command::DhcpClient;
+use muster_storage::model::Zone;
 use muster_storage::{Mac, NodeId, Timestamp};
 use muster_types::cluster::{Diagnosis, Failure};
 use muster_types::dhcp::{ComparedClient, Exchange};
 use muster_types::leases::DhcpStory;
+use muster_types::zones::NameHandover;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -163,6 +165,12 @@ pub trait Node: Send + Sync + 'static {
     fn diagnose(&self, probe: bool, forwarders: bool) -> BoxFuture<'_, Diagnosis> {
         let _ = (probe, forwarders);
         Box::pin(async { Diagnosis::default() })
+    }
+
+    /// Compares a zone with its DNS server. The error says why the server cannot be asked.
+    fn name_handover<'a>(&'a self, zone: &'a Zone) -> BoxFuture<'a, Result<NameHandover, String>> {
+        let _ = zone;
+        Box::pin(async { Err("this node sends no DNS updates".to_owned()) })
     }
 
     /// The networks in which this node serves DHCP.

@@ -11,7 +11,7 @@ pub use claims::{claim, pooled};
 pub use events::{
     OF_PROFILE, act, change, is_before_claim, machine_of, machine_of_object, scopes_of, subject,
 };
-pub use interfaces::{address_conflict, interfaces, unknown_bond_member};
+pub use interfaces::{address_conflict, interfaces, network_omission, network_warnings};
 
 use muster_input::secrets;
 use muster_storage::State;

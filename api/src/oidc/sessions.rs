@@ -92,6 +92,7 @@ impl Verified {
             origin: Some(Box::new(self.origin.clone())),
             if_match: None,
             overridden: Vec::new(),
+            tenant_network: false,
             remember: Some(Remember::Key { asked }),
             command,
         };

@@ -50,6 +50,8 @@ pub struct Caller {
     override_in_use: Option<String>,
     /// Whether its uploads may be on only one node or in only one room at first.
     pub accepts_single_copy: bool,
+    /// Whether it brings back a version of an object whose static addresses a tenant has set.
+    pub restores_tenant_network: bool,
     /// The machines in use that its writes have harmed.
     pub use_warnings: UseWarnings,
 }
@@ -175,6 +177,7 @@ pub async fn write(
         origin,
         if_match,
         overridden: assessment.overridden,
+        tenant_network: caller.restores_tenant_network,
         remember: Some(remember),
         command,
     };
@@ -237,6 +240,7 @@ impl<S: Send + Sync> FromRequestParts<S> for AuthenticatedCaller {
             key,
             dry_run,
             override_in_use,
+            restores_tenant_network: false,
             use_warnings: parts.extensions.get().cloned().unwrap_or_default(),
         }))
     }

@@ -1,4 +1,4 @@
-//! Lists the names in a zone.
+//! Lists the names in a zone, and compares them with those on its DNS server.
 
 use axum::Json;
 use axum::extract::State;
@@ -6,10 +6,10 @@ use muster_storage::Timestamp;
 use muster_storage::access::{Rights, Scope, Target, Verb};
 use muster_storage::model::{ObjectKind, RecordType, Zone};
 use muster_storage::state::{ListedName, NameOwner, NameSource};
-use muster_types::Problem;
 use muster_types::limits::{PAGE_DEFAULT, PAGE_MAX};
 use muster_types::values::{Page, to_json};
-use muster_types::zones::{self as api, NamesQuery, ZoneName};
+use muster_types::zones::{self as api, NameHandover, NamesQuery, ZoneName};
+use muster_types::{Code, Problem};
 
 use crate::Shared;
 use crate::access::Access;
@@ -21,6 +21,47 @@ const LOOKED_AT_MAX: usize = 20_000;
 
 pub fn bind(handlers: &mut Handlers) {
     handlers.on(&api::LIST_ZONE_NAMES, names);
+    handlers.on(&api::GET_NAME_HANDOVER, handover);
+}
+
+/// A zone's key as people may write it.
+fn zone_key(written: &str) -> String {
+    written.trim_end_matches('.').to_ascii_lowercase()
+}
+
+async fn handover(
+    State(app): State<Shared>,
+    access: Access,
+    Key(key): Key,
+) -> Result<Json<NameHandover>, Problem> {
+    let key = zone_key(&key);
+    require(&access.rights, &key)?;
+    if !access.rights.is_administrator() {
+        let why = "only an administrator may have a node use the key of a zone";
+        return Err(Problem::new(Code::Forbidden, why));
+    }
+    app.refuse_on_witness("sends no DNS updates")?;
+    let read =
+        |state: &muster_storage::State| (state.get::<Zone>(&key).cloned(), state.is_paused());
+    let (zone, is_paused) = app.cluster.read(read);
+    let zone = zone.ok_or_else(|| Problem::not_found("zone", &key))?;
+    let answer = if zone.update_servers.is_empty() {
+        Err(format!(
+            "zone `{key}` has no DNS server; give it `update_servers`, `tsig_key` and `tsig_secret`"
+        ))
+    } else if is_paused {
+        Err("a restored cluster asks no DNS server; run `muster cluster resume` first".to_owned())
+    } else {
+        let answer = tokio::time::timeout(NameHandover::WAIT, app.node.name_handover(&zone)).await;
+        let too_slow = || {
+            "the comparison takes too long; `muster doctor` shows how far the zone is published"
+                .to_owned()
+        };
+        answer.unwrap_or_else(|_| Err(too_slow()))
+    };
+    answer
+        .map(Json)
+        .map_err(|why| Problem::new(Code::Conflict, why))
 }
 
 async fn names(
@@ -29,7 +70,7 @@ async fn names(
     Key(key): Key,
     Params(asked): Params<NamesQuery>,
 ) -> Result<Json<Page<ZoneName>>, Problem> {
-    let key = key.trim_end_matches('.').to_ascii_lowercase();
+    let key = zone_key(&key);
     require(&access.rights, &key)?;
     let cluster = &app.cluster;
     let limit = asked.limit.unwrap_or(PAGE_DEFAULT).clamp(1, PAGE_MAX);

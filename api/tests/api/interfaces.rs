@@ -325,3 +325,77 @@ async fn a_bond_of_nics_that_are_known_only_by_name_gets_a_warning() {
     let warnings = warnings_of(&api, "m1", change).await;
     assert!(warnings.contains("member eno1 of bond0"), "{warnings}");
 }
+
+#[tokio::test]
+async fn what_does_not_count_of_a_network_is_named_by_the_write_and_the_list() {
+    let api = Api::with_machines(1).await;
+    let nic = json!({"lan": {"match": {"macaddress": mac(1)}}});
+    let addresses =
+        Vec::from_iter((0..257).map(|at| format!("10.9.{}.{}/16", at / 200, 1 + at % 200)));
+    for (network, words) in [
+        (
+            json!({"ethernets": nic, "bonds": {"bond0": {"interfaces": ["lan"], "dhcp4": true, "macaddress": mac(7)}}}),
+            format!("add {} to the machine's `macs`", mac(7)),
+        ),
+        (
+            json!({"ethernets": nic, "bridges": {"br0": {"interfaces": ["wan"]}}}),
+            "br0 is built on wan".to_owned(),
+        ),
+        (
+            json!({"ethernets": {"lan": {"addresses": addresses}}}),
+            "more than 256 addresses".to_owned(),
+        ),
+    ] {
+        api.change("m1", with_network(Value::Null)).await;
+        let warnings = warnings_of(&api, "m1", with_network(network)).await;
+        assert_eq!(warnings.matches(&words).count(), 1, "{warnings}");
+        let listed = api.get("/api/v1/machines/m1/interfaces").await.text;
+        assert!(listed.contains(&words), "{listed}");
+    }
+    let profile = json!({"params": {"network": {"ethernets": {"lan": {"addresses": addresses}}}}});
+    let answer = api.put("/api/v1/profiles/wide", &profile).await.text;
+    assert!(answer.contains("more than 256 addresses"), "{answer}");
+}
+
+#[tokio::test]
+async fn the_addresses_of_a_team_stay_its_own_when_an_administrator_brings_them_back() {
+    let api = Api::with_machines(1).await;
+    let rules = json!([{"verbs": ["read", "write"], "kinds": ["machines"], "names": ["m1"]}]);
+    let team = api.robot("team", rules).await;
+    let revert = async |version: &Value| {
+        let to = json!({"to": version["revision"]});
+        api.post("/api/v1/revert/machines/m1", &to)
+            .await
+            .expect(200);
+    };
+    let of_team = api
+        .by(&team, "PATCH /machines/m1", with_network(fixed(100)))
+        .await;
+    let of_team = of_team.expect(200).json();
+    let of_operator = api
+        .patch("/api/v1/machines/m1", &with_network(fixed(101)))
+        .await;
+    let of_operator = of_operator.expect(200).json();
+
+    revert(&of_team).await;
+    assert!(is_leasable(&api, 100) && is_leasable(&api, 101));
+    api.delete("/api/v1/machines/m1").await.expect(204);
+    api.post("/api/v1/undelete/machines/m1", &json!({}))
+        .await
+        .expect(201);
+    assert!(is_leasable(&api, 100));
+    revert(&of_operator).await;
+    assert!(!is_leasable(&api, 101));
+}
+
+#[tokio::test]
+async fn of_equal_reservations_the_one_with_the_name_of_the_machine_is_primary() {
+    let api = Api::with_machines(1).await;
+    let objects = json!([
+        {"kind": "subnet", "name": "front", "cidr": "10.77.5.0/24"},
+        {"kind": "reservation", "address": "10.77.0.21", "mac": mac(1)},
+        {"kind": "reservation", "address": "10.77.5.21", "mac": mac(1), "name": "m1"},
+    ]);
+    api.apply(&objects).await.expect(200);
+    assert_eq!(listed_address(&api, "m1").await, "10.77.5.21");
+}

@@ -155,3 +155,39 @@ async fn only_administrators_decide_where_a_zone_publishes() {
         api.by(&writer, request, body).await.expect(status);
     }
 }
+
+#[tokio::test]
+async fn only_an_administrator_adopts_names_or_asks_the_server() {
+    let api = site().await;
+    let rules = json!([{"verbs": ["read", "write"], "kinds": ["zones", "machines", "reservations", "leases"]}]);
+    let team = api.robot("team", rules).await;
+    api.by(
+        &team,
+        "PATCH /zones/lab.example",
+        json!({"adopt_names": true}),
+    )
+    .await
+    .expect(403);
+    api.by(&team, "GET /zones/lab.example/handover", Value::Null)
+        .await
+        .expect(403);
+    api.put("/api/v1/zones/plain.example", &json!({}))
+        .await
+        .expect(201);
+    let answer = api.get("/api/v1/zones/plain.example/handover").await;
+    assert!(answer.expect(409).text.contains("has no DNS server"));
+}
+
+#[tokio::test]
+async fn a_team_does_not_get_the_name_that_the_os_of_another_machine_has() {
+    let api = site().await;
+    let gpu = json!({"macs": ["52:54:00:00:00:01"]});
+    api.put("/api/v1/machines/gpu_01", &gpu).await.expect(201);
+    let rules = json!([{"verbs": ["read", "write"], "kinds": ["machines"], "names": ["gpu-*"]}]);
+    let team = api.robot("team", rules).await;
+    let own = json!({"macs": ["52:54:00:00:00:02"]});
+    api.by(&team, "PUT /machines/gpu-01", own.clone())
+        .await
+        .expect(403);
+    api.by(&team, "PUT /machines/gpu-02", own).await.expect(201);
+}

@@ -1,4 +1,6 @@
-//! The names that nodes serve in a zone.
+//! The names that nodes serve in a zone, and their handover on the site's own DNS server.
+
+use std::time::Duration;
 
 use muster_model::access::Verb::Read;
 
@@ -10,6 +12,9 @@ endpoints! {
     /// The names in a zone with their sources, and the hosts that have none. You also need `read` on all machines,
     /// reservations and leases.
     pub const LIST_ZONE_NAMES: Endpoint<Page<ZoneName>, (), NamesQuery> = get("/zones/{key}/names", OfKind(Read));
+    /// Compare a zone with its DNS server: which names Muster would adopt from dhcpd or Kea or hand back, and which
+    /// rights its key lacks. This changes nothing, and is only for an administrator.
+    pub const GET_NAME_HANDOVER: Endpoint<NameHandover> = get("/zones/{key}/handover", OfKind(Read)).refuses(&[409]);
 }
 
 queries! {
@@ -26,6 +31,15 @@ words! {
     /// Where a name comes from.
     pub enum NameSource from muster_model::state::NameSource {
         Record = "record", Node = "node", Machine = "machine", Reservation = "reservation", Client = "client",
+    }
+}
+
+words! {
+    /// What a name on the DNS server is to Muster. `adoptable` and `unknown` ones were made by another DHCP server. One in
+    /// `conflict` has other records than Muster would make. `returnable` and `published` ones are Muster's, and the former
+    /// are those of DHCP clients.
+    pub enum HandoverState {
+        Adoptable = "adoptable", Unknown = "unknown", Conflict = "conflict", Returnable = "returnable", Published = "published",
     }
 }
 
@@ -46,4 +60,50 @@ answers! {
         /// Why no name is served, or which other host has the same.
         pub note: Option<String> = "it has sent no host name",
     }
+
+    /// A zone, compared with its DNS server.
+    pub struct NameHandover {
+        /// The server that has answered.
+        pub server: String = "192.0.2.53:53",
+        /// What the key may not do. Without a transfer, the names of that zone are neither listed nor counted.
+        pub missing_rights: Vec<MissingRight>,
+        /// How many names and PTR records can be adopted.
+        pub adoptable: usize = 2,
+        /// How many names and PTR records can be handed back.
+        pub returnable: usize = 0,
+        /// The names, and the addresses whose PTR records are in conflict.
+        pub items: Vec<HandoverName>,
+        /// How many more there are than fit into `items`.
+        pub unlisted: usize = 0,
+    }
+
+    /// Something that the key of a zone may not do on the DNS server.
+    pub struct MissingRight {
+        /// The zone of the server.
+        pub zone: String = "example.org",
+        /// Whether that is a reverse zone. Names can then move, but without their PTR records.
+        pub is_reverse: bool = false,
+        /// `transfer`, or the type of the records that it may not change.
+        pub right: String = "TXT",
+    }
+
+    /// A name or an address on the DNS server.
+    pub struct HandoverName {
+        /// The whole name, or the address.
+        pub name: String = "m1.lab.example.org",
+        /// What it is to Muster.
+        pub state: HandoverState,
+        /// The values of its records there.
+        pub on_server: Vec<String> = [ADDRESS],
+        /// The values that Muster would publish.
+        pub in_muster: Vec<String> = [ADDRESS],
+    }
+}
+
+impl NameHandover {
+    /// The most items of one answer.
+    pub const ITEMS_MAX: usize = 50_000;
+
+    /// How long a node may take for the answer.
+    pub const WAIT: Duration = Duration::from_secs(120);
 }

@@ -3,13 +3,13 @@
 //! The namespaces of a lab have names that start with `muster-PID-N-`, so labs run side by side and never touch the
 //! host's network. A separate process removes each lab when it is dropped or its test is killed.
 
-pub mod bind;
 pub mod cluster;
 pub mod collector;
 pub mod container;
 pub mod content;
 pub mod controllers;
 pub mod daemon;
+pub mod dns_server;
 pub mod install_site;
 pub mod ipv6;
 pub mod kubernetes_machine;

@@ -91,7 +91,7 @@ pub struct UndeleteOptions {
 struct RestoreOptions {
     #[command(flatten)]
     object: Named,
-    /// Read the secret of a webhook or the private key of a certificate from this file; `-` for
+    /// Read the secret of a webhook or a zone, or the private key of a certificate from this file; `-` for
     /// standard input.
     #[arg(long, value_name = "FILE")]
     secret_file: Option<PathBuf>,

@@ -79,6 +79,8 @@ impl Subnet {
 pub struct Host {
     /// Who it is (with `other_macs`), its description, its name and its groups. The other fields are not used.
     pub owner: Reservation,
+    /// Its name in DNS, if the source has one beside the host name that the client is sent.
+    pub dns_name: Option<String>,
     /// Without any, its scope becomes a class.
     pub addresses: Vec<Ipv4Addr>,
     pub scope: Scope,

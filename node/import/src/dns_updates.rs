@@ -12,7 +12,7 @@ use muster_client::guard;
 use muster_model::state::parents;
 use muster_model::{Object, PublishMode, Subnet, TsigAlgorithm, Zone};
 
-use crate::dhcp::{DOMAIN_NAME, Dhcp, Key};
+use crate::dhcp::{DOMAIN_NAME, Dhcp, Host, Key};
 use crate::report::{Place, Report};
 use crate::site::Site;
 
@@ -23,7 +23,12 @@ pub const DNS_PORT: u16 = 53;
 pub struct DnsUpdates {
     pub senders: Vec<Sender>,
     pub targets: Vec<Target>,
+    /// The `ddns-hostname` of dhcpd's hosts.
+    pub host_names: BTreeMap<HostDeclaration, String>,
 }
+
+/// The file, the line and the name of a `host`.
+pub type HostDeclaration = (String, usize, String);
 
 /// A subnet whose clients get names in DNS.
 pub struct Sender {
@@ -78,6 +83,17 @@ impl DnsUpdates {
                 .chain([&dhcp.global]);
             let told = scopes.find_map(|scope| scope.values.get(&Key::Option(DOMAIN_NAME)));
             sender.domain = told.map(|name| String::from_utf8_lossy(name).into_owned());
+        }
+    }
+
+    /// Reports a host that has a name in DNS and no address. Muster would take the name that its client sends.
+    pub fn report_lost_name(&self, host: &Host, report: &mut Report) {
+        let is_lost = host.addresses.is_empty() && !self.senders.is_empty();
+        let name = host.dns_name.as_ref().or(host.owner.name.as_ref());
+        if let Some(name) = name.filter(|_| is_lost) {
+            let text = "This host has no address, so DNS gets the name that its client sends, and not this one. To keep \
+                        the name, reserve an address for the host, or add it as a machine.";
+            report.differs(&host.place.at(host.place.line), name, text);
         }
     }
 
@@ -164,8 +180,9 @@ impl DnsUpdates {
         }
         let mode = if is_forward_only { "forward" } else { "all" };
         let text = format!(
-            "The zone is paused. After the switch, delete the old server's records from DNS, with their DHCID or TXT \
-             records, and set `publish: {mode}`. Muster also publishes the names of reservations, machines and nodes."
+            "The zone is paused. `muster zones adopt ZONE --dry-run` lists the names that Muster can take over, and the \
+             rights that the key lacks. At the switch, set `publish: {mode}` and run it without `--dry-run`. Muster also \
+             publishes the names of reservations, machines and nodes."
         );
         report.check(&target.place, &subject, text);
     }

@@ -208,6 +208,9 @@ impl Import<'_> {
     fn finish(mut self) -> Imported {
         let per_subnet = self.options.per_subnet || self.dhcp.subnets.len() == 1;
         self.dns_updates.take_domains_from(&self.dhcp);
+        for host in &self.dhcp.hosts {
+            self.dns_updates.report_lost_name(host, &mut self.report);
+        }
         self.dhcp
             .write(per_subnet, &mut self.site, &mut self.report);
         let own_address = self.options.server.first().map(|own| own.addr().into());

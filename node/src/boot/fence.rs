@@ -73,6 +73,7 @@ async fn commit(
         origin: None,
         if_match: None,
         overridden: Vec::new(),
+        tenant_network: false,
         remember: None,
         command,
     };

@@ -11,6 +11,7 @@ use muster_input::params::ssh_keys::keys_or_lines;
 use muster_input::user_data::UserData;
 use muster_storage::State;
 use muster_storage::model::{Machine, MachineClaim};
+use muster_storage::state::os_host_name;
 use serde_json::{Map, Value, json};
 
 /// The file that has all params.
@@ -98,7 +99,7 @@ fn is_ignition(user_data: &str) -> bool {
 fn own_config(state: &State, machine: &Machine, params: &Map<String, Value>) -> Value {
     let mut config = json!({});
     if let Some(name) = host_name(machine) {
-        config["hostname"] = name.into();
+        config["hostname"] = name.as_str().into();
         if let Some(domain) = domain(state, machine) {
             config["fqdn"] = format!("{name}.{domain}").into();
         }
@@ -115,11 +116,13 @@ fn document(value: &Value) -> String {
 }
 
 /// The first label of a machine's name, which may be a full domain name. None if it is not a valid host name.
-fn host_name(machine: &Machine) -> Option<&str> {
-    let is_host_name = options::is_host_name(&machine.name);
-    is_host_name
-        .then(|| machine.name.split('.').next())
-        .flatten()
+fn host_name(machine: &Machine) -> Option<String> {
+    let label = machine.name.split('.').next()?;
+    // A name that is fine as it is keeps its letter case.
+    options::is_host_name(&machine.name).then(|| match label.contains('_') {
+        true => os_host_name(label),
+        false => label.to_owned(),
+    })
 }
 
 /// The domain from the machine's name, or else from the subnet of its lease or of its IPv6 address.

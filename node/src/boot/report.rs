@@ -95,6 +95,7 @@ pub(super) async fn propose(
         origin: None,
         if_match: None,
         overridden: Vec::new(),
+        tenant_network: false,
         remember: None,
         command,
     };

@@ -12,7 +12,7 @@ use hickory_proto::serialize::binary::{BinDecodable as _, BinDecoder, DecodeErro
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 
-use super::names;
+use super::names::{self, DHCID};
 use super::plan::Plan;
 use super::tsig::{Key, KeyError, Verifier};
 
@@ -26,9 +26,10 @@ const UPDATE_BYTES_MAX: usize = 48_000;
 const TRANSFER_RECORDS_MAX: usize = 20_000_000;
 
 /// The types that are decoded. A zone can have others that hickory refuses.
-const READ_TYPES: [RecordType; 6] = [
+const READ_TYPES: [RecordType; 7] = [
     RecordType::A,
     RecordType::AAAA,
+    DHCID,
     RecordType::PTR,
     RecordType::TXT,
     RecordType::SOA,
@@ -78,6 +79,30 @@ pub struct Soa {
 struct Reply {
     header: Header,
     records: Vec<Record>,
+}
+
+/// A reply that the key has not signed. It says only that its request has failed.
+///
+/// BIND signs its refusals, but Knot and PowerDNS sign only some of theirs.
+struct UnsignedReply {
+    code: ResponseCode,
+    why: KeyError,
+}
+
+impl UnsignedReply {
+    /// Knot signs nothing about a zone that it lacks, or has not loaded.
+    fn may_be_about_key(&self) -> bool {
+        !matches!(self.code, ResponseCode::Refused | ResponseCode::ServFail)
+    }
+
+    /// A code that would be a result if it were signed must not look like one.
+    fn refusal(&self) -> Refusal {
+        use ResponseCode::{BADSIG, NXDomain, NXRRSet, NoError, YXRRSet};
+        match self.code {
+            NoError | NXDomain | NXRRSet | YXRRSet => BADSIG,
+            code => code,
+        }
+    }
 }
 
 /// The servers of a zone. It stays with one until that fails, or takes no updates.
@@ -143,7 +168,9 @@ impl Connection {
     pub async fn zone_of(&mut self, name: &Name) -> Result<Option<Soa>, Error> {
         let mut name = name.clone();
         loop {
-            let reply = self.ask(query(&name, RecordType::SOA)).await?;
+            let Ok(reply) = self.ask(query(&name, RecordType::SOA)).await? else {
+                return Ok(None);
+            };
             let mut soas = reply.records.iter().filter_map(soa_of);
             let zone = soas.find(|soa| soa.apex.zone_of(&name));
             let is_apex = zone.as_ref().is_some_and(|soa| soa.apex == name);
@@ -162,15 +189,17 @@ impl Connection {
         name: &Name,
         kind: RecordType,
     ) -> Result<Result<Vec<RData>, Refusal>, Error> {
+        let is_asked = |record: &Record| record.name == *name && record.record_type() == kind;
         let reply = self.ask(query(name, kind)).await?;
-        let records = reply.records.into_iter();
-        let records = records.filter(|record| record.name == *name && record.record_type() == kind);
-        Ok(match reply.header.metadata.response_code {
-            ResponseCode::NoError | ResponseCode::NXDomain => {
-                Ok(records.map(|record| record.data).collect())
-            }
-            code => Err(code),
-        })
+        Ok(
+            reply.and_then(|reply| match reply.header.metadata.response_code {
+                ResponseCode::NoError | ResponseCode::NXDomain => {
+                    let records = reply.records.into_iter().filter(is_asked);
+                    Ok(records.map(|record| record.data).collect())
+                }
+                code => Err(code),
+            }),
+        )
     }
 
     /// Sends plans as one update. The server applies all of them or none.
@@ -185,11 +214,12 @@ impl Connection {
         if message.to_vec()?.len() > UPDATE_BYTES_MAX {
             return Ok(Verdict::Refused(ResponseCode::FormErr));
         }
+        let reply = self.ask(message).await?;
         Ok(
-            match self.ask(message).await?.header.metadata.response_code {
-                ResponseCode::NoError => Verdict::Applied,
-                ResponseCode::YXRRSet | ResponseCode::NXRRSet => Verdict::Outdated,
-                code => {
+            match reply.map(|reply| reply.header.metadata.response_code) {
+                Ok(ResponseCode::NoError) => Verdict::Applied,
+                Ok(ResponseCode::YXRRSet | ResponseCode::NXRRSet) => Verdict::Outdated,
+                Ok(code) | Err(code) => {
                     // It may have become a secondary.
                     self.is_vetted = false;
                     Verdict::Refused(code)
@@ -202,6 +232,21 @@ impl Connection {
     pub async fn transfer(
         &mut self,
         apex: &Name,
+        take: impl FnMut(Record),
+    ) -> Result<Result<(), Refusal>, Error> {
+        // A firewall or a server may also refuse a transfer by closing the connection.
+        let result = self.read_transfer(apex, take).await;
+        let result = result.unwrap_or(Err(ResponseCode::ServFail));
+        if result.is_err() {
+            self.close();
+            self.check_key().await?;
+        }
+        Ok(result)
+    }
+
+    async fn read_transfer(
+        &self,
+        apex: &Name,
         mut take: impl FnMut(Record),
     ) -> Result<Result<(), Refusal>, Error> {
         // A server may close the connection after a transfer, so it has one of its own.
@@ -211,7 +256,10 @@ impl Connection {
         let (mut soas, mut count) = (0, 0);
         // The zone's SOA comes first and last.
         while soas < 2 {
-            let reply = receive(&mut stream, &request, &mut verifier).await?;
+            let reply = match receive(&mut stream, &request, &mut verifier).await? {
+                Ok(reply) => reply,
+                Err(unsigned) => return Ok(Err(unsigned.refusal())),
+            };
             count += usize::from(reply.header.counts.answers.max(1));
             match reply.header.metadata.response_code {
                 ResponseCode::NoError if count <= TRANSFER_RECORDS_MAX => {}
@@ -223,20 +271,41 @@ impl Connection {
                 take(record);
             }
         }
-        match verifier.is_complete() {
-            true => Ok(Ok(())),
-            false => Err(KeyError::NotSigned.into()),
+        Ok(match verifier.is_complete() {
+            true => Ok(()),
+            false => Err(ResponseCode::BADSIG),
+        })
+    }
+
+    /// An unsigned reply is a refusal of this one request, unless the server no longer takes the key at all.
+    async fn ask(&mut self, request: Message) -> Result<Result<Reply, Refusal>, Error> {
+        let reply = self.exchange(request).await?;
+        if reply.as_ref().is_err_and(UnsignedReply::may_be_about_key) {
+            self.check_key().await?;
+        }
+        Ok(reply.map_err(|unsigned| unsigned.refusal()))
+    }
+
+    /// Knot answers BADKEY to all that a key may not do. So only the query for the zone's own name shows a wrong key.
+    async fn check_key(&mut self) -> Result<(), Error> {
+        match self.exchange(query(&self.domain, RecordType::SOA)).await? {
+            Err(unsigned) if unsigned.may_be_about_key() => Err(unsigned.why.into()),
+            _ => Ok(()),
         }
     }
 
-    async fn ask(&mut self, mut request: Message) -> Result<Reply, Error> {
+    async fn exchange(
+        &mut self,
+        mut request: Message,
+    ) -> Result<Result<Reply, UnsignedReply>, Error> {
         let mut stream = match self.stream.take() {
             Some(stream) => stream,
             None => connect(self.server()).await?,
         };
         let mut verifier = send(&mut stream, &self.key, &mut request).await?;
         let reply = receive(&mut stream, &request, &mut verifier).await?;
-        self.stream = Some(stream);
+        // A server may close the connection after a request that it has not accepted.
+        self.stream = reply.is_ok().then_some(stream);
         Ok(reply)
     }
 }
@@ -285,7 +354,7 @@ async fn receive(
     stream: &mut TcpStream,
     request: &Message,
     verifier: &mut Verifier<'_>,
-) -> Result<Reply, Error> {
+) -> Result<Result<Reply, UnsignedReply>, Error> {
     let mut bytes = vec![0; usize::from(in_time(stream.read_u16()).await?)];
     in_time(stream.read_exact(&mut bytes)).await?;
     let (reply, signature) = read_reply(&bytes)?;
@@ -300,8 +369,16 @@ async fn receive(
             count.copy_from_slice(&additionals.to_be_bytes());
         }
     }
-    verifier.check(&bytes, signature.as_ref().map(|(_, signature)| signature))?;
-    Ok(reply)
+    let code = reply.header.metadata.response_code;
+    let signature = signature.as_ref().map(|(_, signature)| signature);
+    Ok(match verifier.check(&bytes, signature) {
+        Ok(()) => Ok(reply),
+        Err(KeyError::NotSigned) if code == ResponseCode::NotAuth => {
+            let why = KeyError::NotAuthorized;
+            Err(UnsignedReply { code, why })
+        }
+        Err(why) => Err(UnsignedReply { code, why }),
+    })
 }
 
 /// Also returns the signature, with the position of its record.

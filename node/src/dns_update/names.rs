@@ -12,6 +12,9 @@ use muster_storage::state::DnsKey;
 /// The records of one name or address, in order. The tables share them, because there can be millions.
 pub type Records = Arc<[RecordValue]>;
 
+/// The record by which dhcpd and Kea claim a name (RFC 4701).
+pub const DHCID: RecordType = RecordType::Unknown(49);
+
 /// The labels of the reverse name of an IPv6 /64: 16 digits, `ip6` and `arpa`.
 const LABELS_OF_64: usize = 18;
 

@@ -1,17 +1,16 @@
 //! The update that takes one name from what it has to what it should have. This is a pure decision.
 //!
 //! Each update says in its prerequisites (RFC 2136 §2.4) what it takes to be there, and the server applies it only then.
-//! It deletes records one by one, and only those in Muster's marker. So no record of somebody else is ever changed.
+//! It deletes records one by one, and only those in Muster's marker. So no record of somebody else is changed, unless
+//! the zone adopts it.
 
 use hickory_proto::rr::{DNSClass, Name, RData, Record, RecordType};
 use muster_storage::model::RecordValue;
 use muster_storage::state::DnsKey;
 
+use super::handover::is_claim;
 use super::markers::{Marker, Owner, marker_name};
-use super::names::{Records, data_of, owner_name, types_of};
-
-/// The record by which dhcpd and Kea claim a name (RFC 4701).
-const DHCID: u16 = 49;
+use super::names::{DHCID, Records, data_of, owner_name, types_of};
 
 /// The sections of an update, and the marker that it leaves.
 #[derive(Clone, Debug, Default)]
@@ -50,7 +49,7 @@ impl<'a> Planner<'a> {
         let mut blocking = vec![RecordType::CNAME, RecordType::NS];
         blocking.extend(types_of(self.key));
         if matches!(self.key, DnsKey::Name(_)) {
-            blocking.push(RecordType::from(DHCID));
+            blocking.push(DHCID);
         }
         let blocking = blocking.into_iter();
         let mut prerequisites: Vec<_> = blocking.map(|kind| absent(&self.name, kind)).collect();
@@ -70,28 +69,32 @@ impl<'a> Planner<'a> {
         }
     }
 
-    /// Changes a name that has Muster's marker, and the records `found`.
-    pub fn change(&self, marker: &Marker, found: &[RecordValue], wanted: &[RecordValue]) -> Plan {
+    /// Changes a name that has Muster's marker, and the records `found`. With `keeps_name`, a marker stays although it lists
+    /// no record.
+    pub fn change(
+        &self,
+        marker: &Marker,
+        found: &[RecordValue],
+        wanted: &[RecordValue],
+        keeps_name: bool,
+    ) -> Plan {
         let mut plan = Plan::default();
         let old_marker = self.owner.write(marker);
         plan.prerequisites
             .push(present(&self.marker_name, old_marker.clone()));
         // Without a record of Muster the name may have become an alias, so it has to be claimed again.
-        let is_held = found.iter().any(|record| marker.records.contains(record));
-        let mut made = Vec::new();
-        for &kind in types_of(self.key).iter().filter(|_| is_held) {
-            let sets = RecordSets {
-                kind,
-                marked: of_type(&marker.records, kind),
-                found: of_type(found, kind),
-                wanted: of_type(wanted, kind),
-            };
-            made.extend(self.change_type(sets, marker.ttl, &mut plan));
+        let is_held = found
+            .iter()
+            .any(|record| marker.records.is_empty() || marker.records.contains(record));
+        if is_held {
+            self.change_records(marker, found, wanted, &mut plan);
+            if keeps_name {
+                plan.marker.get_or_insert_with(|| Marker {
+                    ttl: self.ttl,
+                    records: Records::default(),
+                });
+            }
         }
-        plan.marker = (!made.is_empty()).then(|| Marker {
-            ttl: self.ttl,
-            records: made.into(),
-        });
         if plan.marker.as_ref() != Some(marker) {
             plan.updates.push(delete(&self.marker_name, old_marker));
             let new_marker = plan.marker.as_ref().map(|marker| self.owner.write(marker));
@@ -99,6 +102,82 @@ impl<'a> Planner<'a> {
                 .extend(new_marker.map(|data| self.add(&self.marker_name, data)));
         }
         plan
+    }
+
+    /// Makes the records `own` of a name Muster's, and swaps the claim of the DHCP server for a marker. `notes` are the
+    /// name's DHCID and TXT records. None if the name would be left without a record of Muster.
+    pub fn adopt(
+        &self,
+        own: Records,
+        found: &[RecordValue],
+        notes: &[RData],
+        wanted: &[RecordValue],
+    ) -> Option<Plan> {
+        let mut plan = Plan::default();
+        plan.prerequisites
+            .push(absent(&self.marker_name, RecordType::TXT));
+        // With a TTL that no zone has, the records are written again with that of this one.
+        let as_marker = Marker {
+            ttl: u32::MAX,
+            records: own,
+        };
+        self.change_records(&as_marker, found, wanted, &mut plan);
+        let marker = self.owner.write(plan.marker.as_ref()?);
+        plan.updates.push(self.add(&self.marker_name, marker));
+        let claims = notes.iter().filter(|note| is_claim(note));
+        for note in notes {
+            if claims
+                .clone()
+                .any(|claim| claim.record_type() == note.record_type())
+            {
+                plan.prerequisites.push(present(&self.name, note.clone()));
+            }
+        }
+        plan.updates
+            .extend(claims.map(|claim| delete(&self.name, claim.clone())));
+        Some(plan)
+    }
+
+    /// Swaps the marker for the claim of a DHCP server. The records stay. An address needs no claim.
+    pub fn hand_back(&self, marker: &Marker, claim: Option<RData>) -> Plan {
+        let old_marker = self.owner.write(marker);
+        let records = marker.records.iter().filter_map(data_of);
+        let mut plan = Plan {
+            prerequisites: records.map(|data| present(&self.name, data)).collect(),
+            updates: vec![delete(&self.marker_name, old_marker.clone())],
+            ..Plan::default()
+        };
+        plan.prerequisites
+            .push(present(&self.marker_name, old_marker));
+        if let Some(claim) = claim {
+            plan.prerequisites.push(absent(&self.name, DHCID));
+            plan.updates.push(self.add(&self.name, claim));
+        }
+        plan
+    }
+
+    /// Adds the changes of all types to a plan, and sets the marker that it leaves.
+    fn change_records(
+        &self,
+        marker: &Marker,
+        found: &[RecordValue],
+        wanted: &[RecordValue],
+        plan: &mut Plan,
+    ) {
+        let mut made = Vec::new();
+        for &kind in types_of(self.key) {
+            let sets = RecordSets {
+                kind,
+                marked: of_type(&marker.records, kind),
+                found: of_type(found, kind),
+                wanted: of_type(wanted, kind),
+            };
+            made.extend(self.change_type(sets, marker.ttl, plan));
+        }
+        plan.marker = (!made.is_empty()).then(|| Marker {
+            ttl: self.ttl,
+            records: made.into(),
+        });
     }
 
     /// Returns the records of this type that are Muster's afterwards.
@@ -167,7 +246,7 @@ fn absent(name: &Name, kind: RecordType) -> Record {
 }
 
 /// RFC 2136 §2.5.4.
-fn delete(name: &Name, data: RData) -> Record {
+pub fn delete(name: &Name, data: RData) -> Record {
     let mut record = Record::from_rdata(name.clone(), 0, data);
     record.dns_class = DNSClass::NONE;
     record

@@ -4,17 +4,20 @@
 //! changed by itself.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::net::IpAddr;
 use std::time::Duration;
 
-use hickory_proto::rr::{Name, RecordType};
+use hickory_proto::rr::Name;
 use muster_storage::model::RecordValue;
 use muster_storage::state::DnsKey;
 use rand::seq::IndexedRandom as _;
 use tokio::time::Instant;
 
-use super::connection::{Connection, Error, Refusal, Verdict};
-use super::markers::{Marker, Owner, is_marker};
-use super::names::{self, Records, addresses, domain_of, types_of, value_of};
+use super::connection::{Connection, Error, Verdict};
+use super::handover::{claim_for, name_of_adoptable_ptr};
+use super::markers::{Marker, Owner};
+use super::names::{self, Records, addresses, domain_of};
+use super::one_name::{Found, OneName, Settled, look_up};
 use super::plan::{Plan, Planner};
 use super::queue::Queue;
 use super::server_zone::{Outcome, ServerZone};
@@ -44,8 +47,22 @@ pub struct Reconciler {
     next_check: Instant,
 }
 
-/// What a key has after the work on it.
-type Settled = (Option<Marker>, Outcome);
+/// What the server has said of the name to which a PTR record should lead.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum NameStanding {
+    Usable,
+    /// It is somebody else's.
+    Foreign,
+    /// It has sent only errors, which say nothing about the name.
+    Unanswered,
+}
+
+fn ptr_target(records: &[RecordValue]) -> Option<DnsKey> {
+    match records {
+        [RecordValue::Ptr(name)] => Some(DnsKey::Name(name.as_str().into())),
+        _ => None,
+    }
+}
 
 impl Reconciler {
     pub fn new(connection: Connection, owner: Owner, ttl: u32) -> Self {
@@ -190,31 +207,50 @@ impl Reconciler {
         self.zones.get(self.apexes.get(&domain_of(key)?)?.as_ref()?)
     }
 
-    /// The records that a key should have. An address gets no PTR record to a name that is somebody else's, or has no zone.
-    fn target(&self, key: &DnsKey, wanted: &Wanted) -> Records {
+    /// The records that a key with this marker should have. An address gets no PTR record to a name that Muster could
+    /// not publish, and keeps one that may still be right.
+    fn target(&self, key: &DnsKey, marker: Option<&Marker>, wanted: &Wanted) -> Records {
         let records = wanted.get(key).cloned().unwrap_or_default();
-        let (DnsKey::Address(address), [RecordValue::Ptr(name)]) = (key, &*records) else {
+        let (DnsKey::Address(address), Some(name)) = (key, ptr_target(&records)) else {
             return records;
         };
-        let name = DnsKey::Name(name.as_str().into());
-        let is_denied = self.zone_with(&name).is_some_and(|zone| {
-            let made = zone.markers.get(&name).into_iter();
-            let mut made = made.flat_map(|marker| addresses(&marker.records));
-            (zone.conflicts.contains(&name) || zone.refused.contains(&name))
-                && !made.any(|made| made == *address)
-        });
-        let apex = domain_of(&name).and_then(|domain| self.apexes.get(&domain));
-        let is_homeless = apex == Some(&None) && wanted.get(&name).is_some();
-        // One that exists stays, because the server may only have failed to load the zone.
-        let is_made = || {
-            self.known_marker(key)
-                .is_some_and(|marker| marker.records == records)
-        };
-        if is_denied || is_homeless && !is_made() {
-            Records::default()
-        } else {
-            records
+        let standing = self.standing_of(&name, *address, wanted);
+        if standing == NameStanding::Usable {
+            return records;
         }
+        let may_be_right = |former: DnsKey| match former == name {
+            true => standing == NameStanding::Unanswered,
+            false => self.has_made(&former, *address, wanted),
+        };
+        let present = marker.map(|marker| marker.records.clone());
+        let kept = present.filter(|present| ptr_target(present).is_some_and(may_be_right));
+        kept.unwrap_or_default()
+    }
+
+    fn standing_of(&self, name: &DnsKey, address: IpAddr, wanted: &Wanted) -> NameStanding {
+        let apex = domain_of(name).and_then(|domain| self.apexes.get(&domain));
+        match self.zone_with(name) {
+            None if apex == Some(&None) && wanted.get(name).is_some() => NameStanding::Unanswered,
+            _ if self.has_made(name, address, wanted) => NameStanding::Usable,
+            Some(zone) if zone.conflicts.contains(name) => NameStanding::Foreign,
+            Some(zone) if zone.refused.contains(name) => NameStanding::Unanswered,
+            _ => NameStanding::Usable,
+        }
+    }
+
+    /// Whether Muster has published a name with this address, or with the primary address of its host.
+    fn has_made(&self, name: &DnsKey, address: IpAddr, wanted: &Wanted) -> bool {
+        let Some(marker) = self.known_marker(name) else {
+            return false;
+        };
+        let has = |records: &Records| addresses(records).any(|own| own == address);
+        let is_secondary = || {
+            wanted.get(name).is_some_and(|records| !has(records))
+                && wanted
+                    .addresses_of(name)
+                    .contains(&DnsKey::Address(address))
+        };
+        has(&marker.records) || !marker.records.is_empty() && is_secondary()
     }
 
     /// The update of a key, if its marker is all that there is to know. It is empty if the key has its records.
@@ -223,25 +259,31 @@ impl Reconciler {
             .zones
             .get(apex)
             .filter(|zone| !zone.needs_lookup(key))?;
-        let (marker, target) = (zone.markers.get(key), self.target(key, wanted));
-        // Without a transfer, only a query finds what an earlier task has published.
-        if marker.is_none() && zone.transfer_refusal.is_some() && wanted.withdraws(key) {
+        let marker = zone.markers.get(key);
+        let target = self.target(key, marker, wanted);
+        let planner = Planner::new(&self.owner, self.ttl, key)?;
+        let Some(marker) = marker else {
+            let only_gives_up = wanted.withdraws(key) || wanted.hands_back();
+            return match only_gives_up {
+                // Without a transfer, only a query finds what an earlier task has published.
+                true => zone.transfer_refusal.is_none().then(Plan::default),
+                false if target.is_empty() => Some(Plan::default()),
+                false => Some(planner.claim(&target)),
+            };
+        };
+        if marker.records.is_empty() {
             return None;
         }
-        let is_done = match marker {
-            Some(marker) => marker.records == target && marker.ttl == self.ttl,
-            None => target.is_empty(),
-        };
-        if is_done {
-            return Some(Plan {
-                marker: marker.cloned(),
-                ..Plan::default()
-            });
+        if wanted.client_of(key).is_some() {
+            let is_current = marker.records == target;
+            return is_current.then(|| planner.hand_back(marker, claim_for(key, wanted)));
         }
-        let planner = Planner::new(&self.owner, self.ttl, key)?;
-        Some(match marker {
-            Some(marker) => planner.change(marker, &marker.records, &target),
-            None => planner.claim(&target),
+        Some(match marker.records == target && marker.ttl == self.ttl {
+            true => Plan {
+                marker: Some(marker.clone()),
+                ..Plan::default()
+            },
+            false => planner.change(marker, &marker.records, &target, false),
         })
     }
 
@@ -281,9 +323,7 @@ impl Reconciler {
             self.settle(apex, &key, settled, wanted);
         }
         for key in one_by_one {
-            let settled = self
-                .publish_one(apex, &key, &self.target(&key, wanted))
-                .await?;
+            let settled = self.publish_one(apex, &key, wanted).await?;
             self.settle(apex, &key, settled, wanted);
         }
         Ok(())
@@ -305,54 +345,37 @@ impl Reconciler {
         })
     }
 
-    /// Reads what a key has, and changes what is Muster's to change.
     async fn publish_one(
         &mut self,
         apex: &Name,
         key: &DnsKey,
-        target: &Records,
+        wanted: &Wanted,
     ) -> Result<Settled, Error> {
-        let known = self.known_marker(key);
         let Some(planner) = Planner::new(&self.owner, self.ttl, key) else {
             return Ok((None, Outcome::Done));
         };
-        let connection = &mut self.connection;
-        let found = match look_up(connection, &self.owner, &planner, key).await? {
+        let found = match look_up(&mut self.connection, &self.owner, &planner, key).await? {
             Ok(found) => found,
-            Err(refusal) => return Ok((known, Outcome::Refused(refusal))),
+            Err(refusal) => return Ok((self.known_marker(key), Outcome::Refused(refusal))),
         };
-        if let Some(marker) = found.marker {
-            let plan = planner.change(&marker, &found.records, target);
-            let verdict = match plan.updates.is_empty() {
-                true => Verdict::Applied,
-                false => connection.update(apex, std::slice::from_ref(&plan)).await?,
-            };
-            match verdict {
-                Verdict::Outdated => return Ok((Some(marker), Outcome::Conflict)),
-                Verdict::Refused(refusal) => return Ok((Some(marker), Outcome::Refused(refusal))),
-                Verdict::Applied if plan.has_conflict => {
-                    return Ok((plan.marker, Outcome::Conflict));
-                }
-                Verdict::Applied if plan.marker.is_some() => {
-                    return Ok((plan.marker, Outcome::Done));
-                }
-                Verdict::Applied => {}
-            }
-        }
-        if target.is_empty() {
-            return Ok((None, Outcome::Done));
-        }
-        // What was found may come from a wildcard. Only the prerequisites tell whether the name is free.
-        let plan = planner.claim(target);
-        let is_duplicate = *found.records == **target && !found.has_other_owner;
-        Ok(
-            match connection.update(apex, std::slice::from_ref(&plan)).await? {
-                Verdict::Applied => (plan.marker, Outcome::Done),
-                Verdict::Outdated if is_duplicate => (None, Outcome::Duplicate),
-                Verdict::Outdated => (None, Outcome::Conflict),
-                Verdict::Refused(refusal) => (None, Outcome::Refused(refusal)),
-            },
-        )
+        let target = self.target(key, found.marker.as_ref(), wanted);
+        let may_adopt =
+            wanted.adopts() && !target.is_empty() && self.may_adopt(key, &found, wanted);
+        let work = OneName {
+            connection: &mut self.connection,
+            apex,
+            key,
+            planner: &planner,
+            wanted,
+        };
+        work.publish(&found, &target, may_adopt).await
+    }
+
+    /// A PTR record is adopted only after its name.
+    fn may_adopt(&self, key: &DnsKey, found: &Found, wanted: &Wanted) -> bool {
+        matches!(key, DnsKey::Name(_))
+            || name_of_adoptable_ptr(key, &found.records, wanted)
+                .is_some_and(|name| self.known_marker(&name).is_some())
     }
 
     fn known_marker(&self, key: &DnsKey) -> Option<Marker> {
@@ -361,16 +384,25 @@ impl Reconciler {
 
     fn settle(&mut self, apex: &Name, key: &DnsKey, (marker, outcome): Settled, wanted: &Wanted) {
         self.queue.remove(key);
+        // BIND takes no underscore in a host name. Nothing is missing if the host has its name with a hyphen.
+        let other_spelling = wanted.with_hyphens(key);
+        let is_spare = other_spelling.is_some_and(|name| self.known_marker(&name).is_some());
+        let outcome = match outcome {
+            Outcome::Refused(_) if is_spare && marker.is_none() => Outcome::Done,
+            outcome => outcome,
+        };
+        // PTR records depend on whether the name is Muster's, also those of its former addresses.
+        if let Some(former) = self
+            .known_marker(key)
+            .filter(|former| Some(former) != marker.as_ref())
+        {
+            self.queue
+                .extend(addresses(&former.records).map(DnsKey::Address));
+        }
+        self.queue.extend(wanted.addresses_of(key));
         if let Some(zone) = self.zones.get_mut(apex) {
             zone.settle(key, marker, outcome);
         }
-        // Their PTR records depend on whether the name is Muster's.
-        let records = wanted.get(key).into_iter();
-        self.queue.extend(
-            records
-                .flat_map(|records| addresses(records))
-                .map(DnsKey::Address),
-        );
     }
 
     /// Fills in what is known of the server.
@@ -386,6 +418,9 @@ impl Reconciler {
         status.refused = zones()
             .filter_map(|(apex, zone)| Unpublished::new(apex, &zone.refused, zone.last_refusal))
             .collect();
+        status.unknown = zones()
+            .filter_map(|(apex, zone)| Unpublished::new(apex, &zone.unknown, None))
+            .collect();
         let homeless = self.homeless.iter();
         status.without_zone = homeless
             .filter_map(|(domain, keys)| Unpublished::new(domain, keys, None))
@@ -395,40 +430,4 @@ impl Reconciler {
             .map(|(apex, _)| names::text(apex))
             .collect();
     }
-}
-
-/// What the server has for a key.
-struct Found {
-    /// That of this owner.
-    marker: Option<Marker>,
-    has_other_owner: bool,
-    /// In order.
-    records: Vec<RecordValue>,
-}
-
-async fn look_up(
-    connection: &mut Connection,
-    owner: &Owner,
-    planner: &Planner<'_>,
-    key: &DnsKey,
-) -> Result<Result<Found, Refusal>, Error> {
-    let of_name = types_of(key).iter().map(|kind| (&planner.name, *kind));
-    let questions: Vec<_> = of_name
-        .chain([(&planner.marker_name, RecordType::TXT)])
-        .collect();
-    let mut all = Vec::new();
-    for (name, kind) in questions {
-        match connection.lookup(name, kind).await? {
-            Ok(records) => all.extend(records),
-            Err(refusal) => return Ok(Err(refusal)),
-        }
-    }
-    let mut records: Vec<_> = all.iter().filter_map(value_of).collect();
-    records.sort_unstable();
-    let marker = all.iter().find_map(|data| owner.read(data));
-    Ok(Ok(Found {
-        has_other_owner: marker.is_none() && all.iter().any(is_marker),
-        marker,
-        records,
-    }))
 }

@@ -3,14 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use hickory_proto::rr::Name;
-use muster_storage::model::RecordValue;
 use muster_storage::state::DnsKey;
 use tokio::time::Instant;
 
 use super::connection::{Connection, Error, Refusal, Soa};
-use super::markers::{Marker, Owner, marked_name};
-use super::names::{addresses, key_of, value_of};
+use super::markers::{Marker, Owner};
+use super::names::addresses;
+use super::transfer::Transfer;
 use super::wanted::Wanted;
 
 /// The pause between two transfers, for each record of the zone. So a large zone costs no more per second than a small one.
@@ -18,6 +17,9 @@ const PAUSE_PER_RECORD: Duration = Duration::from_millis(10);
 
 /// The same for names that are tried again one by one.
 const PAUSE_PER_RETRY: Duration = Duration::from_millis(100);
+
+/// Some tools change a zone and leave its serial, as `pdnsutil` does. So it is transferred after this time anyway.
+const SAME_SERIAL_PAUSE: Duration = Duration::from_secs(600);
 
 /// How the work on one key has ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -37,13 +39,15 @@ pub struct ServerZone {
     pub conflicts: BTreeSet<DnsKey>,
     duplicates: BTreeSet<DnsKey>,
     pub refused: BTreeSet<DnsKey>,
+    /// The names of another DHCP server that Muster does not know. Only a zone that adopts looks for them.
+    pub unknown: BTreeSet<DnsKey>,
     pub last_refusal: Option<Refusal>,
     /// Why the last transfer has failed.
     pub transfer_refusal: Option<Refusal>,
     /// The serial at the last transfer, and when the next one may be.
     transferred: (Option<u32>, Instant),
-    /// The same for the last try of the keys that are not done.
-    retried: (Option<u32>, Instant),
+    /// When the keys that are not done may be tried again.
+    next_retry: Instant,
 }
 
 impl ServerZone {
@@ -54,15 +58,19 @@ impl ServerZone {
             conflicts: BTreeSet::new(),
             duplicates: BTreeSet::new(),
             refused: BTreeSet::new(),
+            unknown: BTreeSet::new(),
             last_refusal: None,
             transfer_refusal: None,
             transferred: (None, Instant::now()),
-            retried: (None, Instant::now()),
+            next_retry: Instant::now(),
         }
     }
 
     /// Notes what a key has now.
     pub fn settle(&mut self, key: &DnsKey, marker: Option<Marker>, outcome: Outcome) {
+        if marker.is_some() || outcome != Outcome::Done {
+            self.unknown.remove(key);
+        }
         match marker {
             Some(marker) => self.markers.insert(key.clone(), marker),
             None => self.markers.remove(key),
@@ -110,39 +118,49 @@ impl ServerZone {
     ) -> Result<Vec<DnsKey>, Error> {
         let (apex, serial) = (&soa.apex, soa.serial);
         let mut keys = Vec::new();
-        let has_changed = self.transferred.0 != Some(serial);
-        let is_due = has_changed && Instant::now() >= self.transferred.1;
+        let is_due = match self.transferred {
+            (last, next) if last == Some(serial) => Instant::now() >= next + SAME_SERIAL_PAUSE,
+            (_, next) => Instant::now() >= next,
+        };
         if is_due || self.transfer_refusal.is_some() {
             let transfer = Transfer::of(connection, apex, owner, wanted).await?;
             self.transfer_refusal = transfer.as_ref().err().copied();
             match transfer {
                 Ok(transfer) => {
                     self.transferred = (Some(serial), after(PAUSE_PER_RECORD, transfer.count));
-                    keys = self.replace_markers(transfer, wanted);
+                    self.unknown = transfer.unknown().map(|(key, _)| key.clone()).collect();
+                    keys.extend(self.changed_duplicates(&transfer, wanted));
+                    keys.extend(self.replace_markers(transfer, wanted));
                 }
                 Err(_) if is_due => {
-                    self.transferred = (Some(serial), after(PAUSE_PER_RETRY, self.markers.len()));
-                    keys.extend(self.markers.keys().cloned());
+                    keys.extend(self.markers.keys().chain(&self.duplicates).cloned());
+                    self.transferred = (Some(serial), after(PAUSE_PER_RETRY, keys.len()));
                     self.unsure.extend(keys.iter().cloned());
                 }
                 Err(_) => {}
             }
         }
-        keys.extend(self.retries(serial));
+        keys.extend(self.retries());
         Ok(keys)
     }
 
-    /// A conflict ends only with a change of the zone, but a refusal also with one of the server's configuration.
-    fn retries(&mut self, serial: u32) -> Vec<DnsKey> {
-        if Instant::now() < self.retried.1 {
+    /// Neither a refusal nor a conflict needs a new serial to end.
+    fn retries(&mut self) -> Vec<DnsKey> {
+        if Instant::now() < self.next_retry {
             return Vec::new();
         }
-        let mut keys: Vec<_> = self.refused.iter().cloned().collect();
-        if self.retried.0 != Some(serial) {
-            keys.extend(self.conflicts.iter().chain(&self.duplicates).cloned());
-        }
-        self.retried = (Some(serial), after(PAUSE_PER_RETRY, keys.len()));
+        let keys: Vec<_> = self.refused.union(&self.conflicts).cloned().collect();
+        self.next_retry = after(PAUSE_PER_RETRY, keys.len());
         keys
+    }
+
+    fn changed_duplicates(&self, transfer: &Transfer, wanted: &Wanted) -> Vec<DnsKey> {
+        let has_changed = |key: &&DnsKey| !transfer.has_wanted_records(key, wanted);
+        self.duplicates
+            .iter()
+            .filter(has_changed)
+            .cloned()
+            .collect()
     }
 
     fn replace_markers(&mut self, mut transfer: Transfer, wanted: &Wanted) -> Vec<DnsKey> {
@@ -173,37 +191,4 @@ impl ServerZone {
 
 fn after(pause: Duration, count: usize) -> Instant {
     Instant::now() + pause.saturating_mul(u32::try_from(count).unwrap_or(u32::MAX))
-}
-
-/// What a zone transfer has shown.
-#[derive(Default)]
-struct Transfer {
-    /// Those of this owner.
-    markers: BTreeMap<DnsKey, Marker>,
-    /// Those of the wanted keys.
-    records: BTreeMap<DnsKey, Vec<RecordValue>>,
-    count: usize,
-}
-
-impl Transfer {
-    async fn of(
-        connection: &mut Connection,
-        apex: &Name,
-        owner: &Owner,
-        wanted: &Wanted,
-    ) -> Result<Result<Self, Refusal>, Error> {
-        let mut transfer = Self::default();
-        let result = connection.transfer(apex, |record| {
-            transfer.count += 1;
-            if let Some((marker, name)) = owner.read(&record.data).zip(marked_name(&record.name)) {
-                transfer.markers.insert(key_of(&name), marker);
-            } else if let Some(value) = value_of(&record.data) {
-                let key = key_of(&record.name);
-                if wanted.get(&key).is_some() {
-                    transfer.records.entry(key).or_default().push(value);
-                }
-            }
-        });
-        Ok(result.await?.map(|()| transfer))
-    }
 }

@@ -35,6 +35,8 @@ pub struct ZoneStatus {
     pub conflicts: Vec<Unpublished>,
     /// Those whose updates the server turns down.
     pub refused: Vec<Unpublished>,
+    /// The names of another DHCP server that Muster does not know, if the zone adopts names.
+    pub unknown: Vec<Unpublished>,
     /// Those for which the server has no zone.
     pub without_zone: Vec<Unpublished>,
     /// The zones of the server that it does not transfer.

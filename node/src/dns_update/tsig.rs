@@ -22,12 +22,16 @@ const UNSIGNED_MAX: usize = 99;
 /// Why a reply does not count.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum KeyError {
-    #[error("it knows no key with this name and algorithm (BADKEY)")]
+    #[error(
+        "it knows no key with this name and algorithm, or allows it nothing in the zone (BADKEY)"
+    )]
     UnknownKey,
     #[error("its key with this name has another secret (BADSIG)")]
     WrongSecret,
     #[error("its clock and that of the leader differ by more than 5 minutes (BADTIME)")]
     WrongTime,
+    #[error("it answers NOTAUTH, and only its log has the reason")]
+    NotAuthorized,
     #[error("its reply is not signed with the key")]
     NotSigned,
 }

@@ -2,13 +2,16 @@
 //! for long, and a change costs only as much as the names that it touches.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
-use std::net::IpAddr;
+use std::net::{IpAddr, Ipv4Addr};
 use std::ops::Bound;
 use std::sync::Arc;
 
+use ipnet::Ipv4Net;
 use muster_storage::event::Subject;
-use muster_storage::model::{Listed as _, Machine, Object, PublishMode, Record, Zone};
-use muster_storage::state::{DnsKey, NameOwner, NameSource};
+use muster_storage::model::{
+    Listed as _, Machine, Object, PublishMode, Record, RecordValue, Subnet, Zone,
+};
+use muster_storage::state::{DnsClient, DnsKey, NameOwner, NameSource, with_os_label};
 use muster_storage::{Change, State, Timestamp};
 use uuid::Uuid;
 
@@ -33,8 +36,16 @@ pub struct Wanted {
     /// Also those that `mode` withdraws. If the server refuses transfers, only they say where to look for old records.
     records: BTreeMap<DnsKey, Records>,
     mode: PublishMode,
+    adopts: bool,
+    /// The DHCP clients of the addresses. Only a zone that hands back has them.
+    clients: BTreeMap<Ipv4Addr, DnsClient>,
+    /// The zone's IPv4 subnets, by their first addresses.
+    subnets: BTreeMap<Ipv4Addr, Ipv4Net>,
     /// The names that stand for each address. A change does not say which name an address had before.
     names_by_address: BTreeSet<(IpAddr, Arc<str>)>,
+    /// The addresses whose PTR records lead to each machine or reservation, by its name with hyphens. Not all of them are in the
+    /// records of that name.
+    addresses_by_host: BTreeSet<(Arc<str>, IpAddr)>,
     /// Nor does it say which name and MACs a machine had.
     machines: BTreeMap<Uuid, Arc<Record<Object>>>,
     changes: VecDeque<Arc<Change>>,
@@ -62,7 +73,102 @@ impl Wanted {
     pub fn set_mode(&mut self, mode: PublishMode) {
         if std::mem::replace(&mut self.mode, mode) != mode {
             self.changed.extend(self.records.keys().cloned());
+            self.clients.clear();
+            if self.hands_back() {
+                self.sweep();
+            }
         }
+    }
+
+    /// Sets whether the names of another DHCP server are taken over.
+    pub fn set_adoption(&mut self, adopts: bool) {
+        self.adopts = adopts;
+    }
+
+    /// See [`Wanted::set_adoption`].
+    pub fn adopts(&self) -> bool {
+        self.adopts
+    }
+
+    /// Whether the names of DHCP clients go back to another DHCP server.
+    pub fn hands_back(&self) -> bool {
+        self.mode.hands_back()
+    }
+
+    /// Whether that server is ISC dhcpd.
+    pub fn hands_back_to_isc(&self) -> bool {
+        self.mode == PublishMode::HandBackIsc
+    }
+
+    /// The DHCP client with which a key is handed back. A name with several IPv4 addresses has none.
+    pub fn client_of(&self, key: &DnsKey) -> Option<&DnsClient> {
+        let address = match (key, &**self.get(key)?) {
+            (DnsKey::Address(IpAddr::V4(address)), _) => address,
+            (_, [RecordValue::A(_), RecordValue::A(_), ..]) => return None,
+            (_, [RecordValue::A(address), ..]) => address,
+            _ => return None,
+        };
+        let client = self.clients.get(address)?;
+        let is_its_name = match key {
+            DnsKey::Name(name) => **name == client.name,
+            DnsKey::Address(_) => **self.get(key)? == [RecordValue::Ptr(client.name.clone())],
+        };
+        is_its_name.then_some(client)
+    }
+
+    /// The addresses whose PTR records depend on a name, in either spelling.
+    pub fn addresses_of(&self, key: &DnsKey) -> Vec<DnsKey> {
+        let DnsKey::Name(name) = key else {
+            return Vec::new();
+        };
+        let host: Arc<str> = with_os_label(name).into();
+        let first = (host.clone(), IpAddr::V4(Ipv4Addr::UNSPECIFIED));
+        let of_host = self.addresses_by_host.range(first..);
+        let of_host = of_host.take_while(|(own, _)| *own == host);
+        let in_records = self.records.get(key).into_iter();
+        in_records
+            .flat_map(|records| addresses(records))
+            .chain(of_host.map(|(_, address)| *address))
+            .map(DnsKey::Address)
+            .collect()
+    }
+
+    /// Whether a record has an address of the host with this name, also one that is not its primary address.
+    pub fn is_address_of(&self, key: &DnsKey, record: &RecordValue) -> bool {
+        let (DnsKey::Name(name), Some(records)) = (key, self.get(key)) else {
+            return false;
+        };
+        let to_name = [RecordValue::Ptr(name.to_string())];
+        let leads_to_name = |address| {
+            let reverse = self.records.get(&DnsKey::Address(address));
+            reverse.is_some_and(|reverse| **reverse == to_name)
+        };
+        records.contains(record) || addresses(std::slice::from_ref(record)).any(leads_to_name)
+    }
+
+    /// Whether a record has an IPv4 address in the zone's subnets.
+    pub fn is_in_subnets(&self, record: &RecordValue) -> bool {
+        let RecordValue::A(address) = record else {
+            return false;
+        };
+        let nearest = self.subnets.range(..=address).next_back();
+        nearest.is_some_and(|(_, subnet)| subnet.contains(address))
+    }
+
+    /// For a name with an underscore, the name with hyphens, if that has the same records.
+    pub fn with_hyphens(&self, key: &DnsKey) -> Option<DnsKey> {
+        let DnsKey::Name(name) = key else {
+            return None;
+        };
+        let other = name
+            .contains('_')
+            .then(|| DnsKey::Name(with_os_label(name).into()))?;
+        (other != *key && self.get(&other)? == self.get(key)?).then_some(other)
+    }
+
+    /// All keys that should have records, names first.
+    pub fn keys(&self) -> impl Iterator<Item = &DnsKey> {
+        self.records.keys().filter(|key| !self.withdraws(key))
     }
 
     /// The keys whose records have changed since the last call.
@@ -106,9 +212,12 @@ impl Wanted {
             Subject::Hardware(machine) => *machine,
             Subject::Lease(lease) => return self.touched.extend(state.dns_keys_of_lease(lease)),
             Subject::Object(Object::Reservation(reservation)) => {
-                let name = reservation.name.as_deref();
-                self.touched
-                    .extend(name.and_then(|name| state.dns_key_of_host(zone, name)));
+                let former = self.names_at(reservation.address.into());
+                let name = reservation.name.iter();
+                self.touch_hosts(
+                    name.flat_map(|name| state.dns_keys_of_host(zone, name))
+                        .chain(former),
+                );
                 self.touched
                     .insert(DnsKey::Address(reservation.address.into()));
                 return;
@@ -131,6 +240,14 @@ impl Wanted {
         self.touch_machine(state, zone, machine, now);
     }
 
+    /// One host can take the spelling with hyphens from another, and so change its PTR records.
+    fn touch_hosts(&mut self, names: impl Iterator<Item = DnsKey>) {
+        for name in names {
+            self.touched.extend(self.addresses_of(&name));
+            self.touched.insert(name);
+        }
+    }
+
     fn touch_machine(&mut self, state: &State, zone: &Zone, uuid: Uuid, now: Timestamp) {
         let id = uuid.to_string();
         let (former, present) = (self.machines.remove(&uuid), state.machine_record(&id));
@@ -141,8 +258,7 @@ impl Wanted {
             let addresses = leased.chain(state.kept_for(machine));
             self.touched
                 .extend(addresses.map(|address| DnsKey::Address(address.into())));
-            self.touched
-                .extend(state.dns_key_of_host(zone, &machine.name));
+            self.touch_hosts(state.dns_keys_of_host(zone, &machine.name));
         }
         self.touched
             .extend(state.dns_keys_of_machine(zone, &id, now));
@@ -165,6 +281,11 @@ impl Wanted {
                 (!is_past).then_some(Sweep::Machines(Some(owner)))
             }
             Sweep::Owners(after) => {
+                if after.is_none() {
+                    let subnets = state.all::<Subnet>().filter(|subnet| zone.covers(subnet));
+                    let subnets = subnets.map(|subnet| (subnet.cidr.network(), subnet.cidr));
+                    self.subnets = subnets.collect();
+                }
                 let Some(owner) = state.name_owner_after(zone, after.as_ref()) else {
                     return Some(Sweep::Table(Bound::Unbounded));
                 };
@@ -194,11 +315,17 @@ impl Wanted {
         let mut records = state.published_records(zone, &key, now);
         records.truncate(RECORDS_MAX);
         match &key {
-            DnsKey::Address(address) => self.touch_names_at(state, zone, *address),
+            DnsKey::Address(address) => {
+                self.touch_names_at(state, zone, *address);
+                self.read_client(state, zone, *address, now);
+            }
             DnsKey::Name(name) if name.len() > NAME_MAX => return,
             DnsKey::Name(_) => {}
         }
         let known = self.records.get(&key).cloned().unwrap_or_default();
+        if let DnsKey::Address(address) = key {
+            self.index_ptr(state, zone, address, &known, &records);
+        }
         if *known == *records {
             return;
         }
@@ -221,11 +348,45 @@ impl Wanted {
         self.changed.push(key);
     }
 
-    fn touch_names_at(&mut self, state: &State, zone: &Zone, address: IpAddr) {
+    /// The million clients stay out of the index, because each has only the address in its name's record.
+    fn index_ptr(
+        &mut self,
+        state: &State,
+        zone: &Zone,
+        address: IpAddr,
+        old: &[RecordValue],
+        new: &[RecordValue],
+    ) {
+        let entry = |name: &str| (with_os_label(name).into(), address);
+        if let [RecordValue::Ptr(name)] = old {
+            self.addresses_by_host.remove(&entry(name));
+        }
+        if let [RecordValue::Ptr(name)] = new
+            && state.has_host_named(zone, name)
+        {
+            self.addresses_by_host.insert(entry(name));
+        }
+    }
+
+    fn read_client(&mut self, state: &State, zone: &Zone, address: IpAddr, now: Timestamp) {
+        if let IpAddr::V4(address) = address
+            && self.hands_back()
+        {
+            match state.dns_client_at(zone, address, now) {
+                Some(client) => self.clients.insert(address, client),
+                None => self.clients.remove(&address),
+            };
+        }
+    }
+
+    fn names_at(&self, address: IpAddr) -> Vec<DnsKey> {
         let from_here = self.names_by_address.range((address, Arc::from(""))..);
-        let former = from_here.take_while(|(at, _)| *at == address);
-        self.touched
-            .extend(former.map(|(_, name)| DnsKey::Name(name.clone())));
+        let here = from_here.take_while(|(at, _)| *at == address);
+        here.map(|(_, name)| DnsKey::Name(name.clone())).collect()
+    }
+
+    fn touch_names_at(&mut self, state: &State, zone: &Zone, address: IpAddr) {
+        self.touched.extend(self.names_at(address));
         if let IpAddr::V4(address) = address {
             let keys = state.dns_keys_at(zone, address).into_iter();
             self.touched

@@ -1,45 +1,32 @@
 //! The task that publishes one zone: it reads the changes of the state, sends them, and waits out failures.
 
-use std::borrow::Cow;
 use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use muster_client::guard;
-use muster_raft::{Cluster, Follow};
+use muster_raft::Cluster;
 use muster_site::prepare;
-use muster_storage::model::{Object, PublishMode, Subnet, Subnet6, Zone};
+use muster_storage::State;
+use muster_storage::model::{Object, Subnet, Subnet6, Zone};
 use muster_storage::state::DnsKey;
-use muster_storage::{Revision, State};
 use tokio::time::{Instant, sleep};
 
 use super::connection::{Connection, Error};
 use super::markers::Owner;
 use super::names;
+use super::reader::Reader;
 use super::reconciler::Reconciler;
 use super::status::{Cause, Failure, SharedStatus};
 use super::tsig::Key;
-use super::wanted::Wanted;
 
 /// How long changes are gathered while there is nothing else to do. The status is renewed as often.
 const IDLE: Duration = Duration::from_millis(250);
 
-/// How long the state is read at a time.
-const READ_MAX: Duration = Duration::from_millis(2);
-
-/// The pause between two such reads. Without it, a sweep would take a whole core for each zone.
-const READ_PAUSE: Duration = Duration::from_millis(1);
-
 /// The first and the longest pause after a failure.
 const RETRY_MIN: Duration = Duration::from_millis(500);
 const RETRY_MAX: Duration = Duration::from_secs(15);
-
-/// The whole state is read again after so long, for names that have changed without an event.
-const SWEEP_MIN: Duration = Duration::from_secs(60);
-
-/// In a large site, the pause is so many times as long as the last sweep.
-const SWEEP_PAUSE_FACTOR: u32 = 100;
 
 /// The most reverse domains in which a new leader looks for old records although it wants none there.
 const DOMAINS_PER_SUBNET_MAX: usize = 256;
@@ -61,8 +48,7 @@ pub async fn run(cluster: Cluster, settings: Zone, status: SharedStatus) {
         }
         sleep(RETRY_MIN).await;
     };
-    let site = cluster.read(|state| Some(state.cluster()?.site_digest()));
-    let owner = Owner::new(site.unwrap_or_default(), &settings.name);
+    let owner = owner_for(&cluster, &settings);
     let mut reconciler = Reconciler::new(connection, owner, settings.ttl());
     let starts = cluster.read(|state| starting_points(state, &settings.name));
     reconciler.queue.extend(starts);
@@ -104,7 +90,12 @@ pub async fn run(cluster: Cluster, settings: Zone, status: SharedStatus) {
     }
 }
 
-fn connection_for(cluster: &Cluster, zone: &Zone) -> Result<Connection, String> {
+pub fn owner_for(cluster: &Cluster, zone: &Zone) -> Owner {
+    let site = cluster.read(|state| Some(state.cluster()?.site_digest()));
+    Owner::new(site.unwrap_or_default(), &zone.name)
+}
+
+pub fn connection_for(cluster: &Cluster, zone: &Zone) -> Result<Connection, String> {
     let servers = zone.update_addresses();
     servers
         .iter()
@@ -172,91 +163,4 @@ fn starting_points(state: &State, zone: &str) -> Vec<DnsKey> {
     addresses
         .chain([DnsKey::Name(format!("any.{}", zone.name).into())])
         .collect()
-}
-
-/// The zone is deleted or paused. Its task is about to be aborted, unless that is undone first.
-struct Suspended;
-
-/// Keeps [`Wanted`] up to date.
-struct Reader {
-    cluster: Cluster,
-    zone: String,
-    status: SharedStatus,
-    wanted: Wanted,
-    follow: Follow,
-    /// The revision at the last regular sweep, and when the next one may be.
-    swept: (Option<Revision>, Instant),
-}
-
-impl Reader {
-    fn new(cluster: Cluster, zone: String, status: SharedStatus) -> Self {
-        Self {
-            follow: cluster.follow(cluster.read(State::revision)),
-            cluster,
-            zone,
-            status,
-            wanted: Wanted::default(),
-            swept: (None, Instant::now()),
-        }
-    }
-
-    /// Hands out the table only when it is complete: the records of a name that it lacks would be deleted.
-    async fn catch_up(&mut self) -> Result<&mut Wanted, Suspended> {
-        let (started, revision) = (Instant::now(), self.cluster.read(State::revision));
-        let sweeps = started >= self.swept.1 && self.swept.0 != Some(revision);
-        if sweeps {
-            self.wanted.sweep();
-        }
-        self.read_all(started).await?;
-        if sweeps {
-            // A name may have moved meanwhile to an owner that the sweep had passed.
-            self.read_all(started).await?;
-            let pause = (started.elapsed() * SWEEP_PAUSE_FACTOR).max(SWEEP_MIN);
-            self.swept = (Some(revision), Instant::now() + pause);
-        }
-        Ok(&mut self.wanted)
-    }
-
-    /// Works through the changes so far, and through the sweep if one is due.
-    async fn read_all(&mut self, started: Instant) -> Result<(), Suspended> {
-        let revision = self.cluster.read(State::revision);
-        while self.follow.position() < revision {
-            match self.follow.waiting() {
-                Ok(changes) if changes.is_empty() => break,
-                Ok(changes) => self.wanted.follow(changes),
-                Err(_) => {
-                    self.follow = self.cluster.follow(revision);
-                    self.wanted.sweep();
-                }
-            }
-        }
-        while self.read_some()? {
-            // Nothing is published meanwhile.
-            self.status.fall_behind(started);
-            sleep(READ_PAUSE).await;
-        }
-        Ok(())
-    }
-
-    /// Returns whether there is more to read.
-    fn read_some(&mut self) -> Result<bool, Suspended> {
-        let now = self.cluster.now();
-        self.cluster.read(|state| {
-            let zone = state.get::<Zone>(&self.zone);
-            let zone = zone.filter(|zone| zone.publishes()).ok_or(Suspended)?;
-            let mode = zone.publish.unwrap_or_default();
-            self.wanted.set_mode(mode);
-            let mut zone = Cow::Borrowed(zone);
-            if mode != PublishMode::All {
-                zone.to_mut().publish = Some(PublishMode::All);
-            }
-            let until = Instant::now() + READ_MAX;
-            while self.wanted.step(state, &zone, now) {
-                if Instant::now() >= until {
-                    return Ok(true);
-                }
-            }
-            Ok(false)
-        })
-    }
 }

@@ -14,11 +14,13 @@ use muster_raft::{Answerer, Cluster, Error};
 use muster_site::node::{About, HostNetwork, Node, Question};
 use muster_site::unknown_machines::Sighting;
 use muster_storage::command::DhcpClient;
+use muster_storage::model::Zone;
 use muster_storage::{NodeId, Timestamp};
 use muster_types::cluster::{Diagnosis, NodeFacts, ServiceAddress};
 use muster_types::dhcp::{ComparedClient, Exchange};
 use muster_types::leases::DhcpStory;
 use muster_types::values::Fields;
+use muster_types::zones::NameHandover;
 use serde_json::Value;
 
 use crate::agents::{Calls, LiveLogs};
@@ -145,6 +147,10 @@ impl Node for NodeApi {
                 unheard: Some(site.unheard.iter().map(Fields::of).collect()),
             }
         })
+    }
+
+    fn name_handover<'a>(&'a self, zone: &'a Zone) -> BoxFuture<'a, Result<NameHandover, String>> {
+        Box::pin(self.inspector.publisher.survey(zone))
     }
 
     fn networks(&self) -> Vec<HostNetwork> {

@@ -599,3 +599,32 @@ fn a_damaged_query_gets_a_whole_response_or_none() {
         }
     }
 }
+
+#[test]
+fn a_machine_with_an_underscore_also_has_the_name_of_its_os() {
+    let site = "
+- {kind: zone, name: lab.example}
+- {kind: machine, name: gpu_01, macs: ['52:54:00:00:01:01']}
+- {kind: machine, name: db_1, macs: ['52:54:00:00:01:02']}
+- {kind: reservation, address: 10.77.0.51, mac: '52:54:00:00:01:01'}
+- {kind: reservation, address: 10.77.0.52, mac: '52:54:00:00:01:02'}
+- {kind: reservation, address: 10.77.0.53, mac: '52:54:00:00:01:03', name: db-1}
+";
+    let world = World::of(site);
+    for (question, answer) in [
+        ("gpu-01.lab.example A", "10.77.0.51"),
+        ("gpu_01.lab.example A", "10.77.0.51"),
+        ("10.77.0.51", "gpu-01.lab.example."),
+        ("db-1.lab.example A", "10.77.0.53"),
+        ("db_1.lab.example A", "10.77.0.52"),
+        ("10.77.0.52", "db_1.lab.example."),
+    ] {
+        assert_eq!(ask_from(&world, INSIDE, question), answer, "{question}");
+    }
+    let machine = world.state.machine_record("db_1").unwrap();
+    let warnings = world.state.name_warnings(&machine.object).concat();
+    assert!(
+        warnings.contains("its OS calls itself db-1.lab.example"),
+        "{warnings}"
+    );
+}

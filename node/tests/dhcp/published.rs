@@ -16,7 +16,7 @@ use crate::world::{NODE, World};
 const ZONE: &str = "lab.example";
 
 /// Few names, MACs and addresses, so that they collide.
-const NAMES: [&str; 4] = ["ant", "bee", "cat", "dog"];
+const NAMES: [&str; 4] = ["ant", "bee", "c_t", "c-t"];
 
 /// A world, and the table that follows it.
 struct Follower {
@@ -186,4 +186,29 @@ fn a_lease_costs_a_few_steps_however_many_there_are() {
     let address = RecordValue::A(Ipv4Addr::new(10, 77, 0, 199));
     assert_eq!(follower.sent[&name_key("host199")], [address]);
     assert_eq!(follower.wanted.get(&name_key("*")), None);
+}
+
+#[test]
+fn each_ipv6_address_of_a_machine_has_its_ptr_record_and_the_name_only_the_first() {
+    let mut follower = Follower::new();
+    follower.put(
+        ObjectKind::Subnet6,
+        serde_json::json!({"name": "six", "cidr": "2001:db8::/64"}),
+    );
+    let network = serde_json::json!({"ethernets": {"lan": {"addresses": ["2001:db8::1/64", "2001:db8::2/64"]}}});
+    let uuid = uuid::Uuid::from_u128(1);
+    follower.put(
+        ObjectKind::Machine,
+        serde_json::json!({"name": "db1", "uuid": uuid, "macs": [mac(1)], "params": {"network": network}}),
+    );
+    follower.catch_up();
+    let addresses = ["2001:db8::1", "2001:db8::2"].map(|text| text.parse().unwrap());
+    assert_eq!(
+        follower.sent[&name_key("db1")],
+        [RecordValue::Aaaa(addresses[0])]
+    );
+    for address in addresses {
+        let to_name = RecordValue::Ptr(format!("db1.{ZONE}"));
+        assert_eq!(follower.sent[&DnsKey::Address(address.into())], [to_name]);
+    }
 }

@@ -222,6 +222,7 @@ fn swallow(world: &World, bytes: &[u8], boot_server: bool) {
                     origin: None,
                     if_match: None,
                     overridden: Vec::new(),
+                    tenant_network: false,
                     remember: None,
                     command,
                 };

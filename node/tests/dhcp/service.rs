@@ -52,6 +52,7 @@ async fn propose(cluster: &Cluster, command: Command) {
             origin: None,
             if_match: None,
             overridden: Vec::new(),
+            tenant_network: false,
             remember: None,
             command,
         })

@@ -79,6 +79,7 @@ impl Proposals {
             }),
             if_match: None,
             overridden: Vec::new(),
+            tenant_network: false,
             remember: None,
             command,
         })

@@ -46,6 +46,7 @@ pub fn proposal(command: Command) -> Proposal {
         origin: None,
         if_match: None,
         overridden: Vec::new(),
+        tenant_network: false,
         remember: None,
         command,
     }

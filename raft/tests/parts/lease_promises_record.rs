@@ -61,6 +61,7 @@ impl Node {
                 origin: None,
                 if_match: None,
                 overridden: Vec::new(),
+                tenant_network: false,
                 remember: None,
                 command,
             }],

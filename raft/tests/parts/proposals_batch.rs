@@ -13,6 +13,7 @@ fn ticket(bytes: usize, command: Command) -> Ticket {
         origin: None,
         if_match: None,
         overridden: Vec::new(),
+        tenant_network: false,
         remember: None,
         command,
     };

@@ -12,6 +12,7 @@ fn octets_are_those_of_the_encoding() {
         origin: None,
         if_match: None,
         overridden: Vec::new(),
+        tenant_network: false,
         remember: None,
         command: Command::RevokeJoinTokens,
     };

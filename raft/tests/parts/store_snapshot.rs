@@ -25,6 +25,7 @@ fn put(name: &str) -> Proposal {
         origin: None,
         if_match: None,
         overridden: Vec::new(),
+        tenant_network: false,
         remember: None,
         command: Command::Put {
             object: Object::Profile(profile),

@@ -58,6 +58,9 @@ pub struct Proposal {
     /// The machines for which the request overrides the setting `protect_in_use`. Since schema 7.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub overridden: Vec<Uuid>,
+    /// Whether it brings back static addresses that a tenant has set. They then stay a tenant's. Since schema 9.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub tenant_network: bool,
     /// What to write.
     pub command: Command,
 }

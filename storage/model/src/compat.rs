@@ -175,6 +175,12 @@ features! {
     TakeOverSteps = 9,
     /// A clean-up waits for the last request of a cancelled action, also when a new action has replaced that.
     UnansweredChanges = 9,
+    /// The audit log says whether a tenant has set an object's static addresses, so that a revert keeps them a tenant's.
+    RestoredTenantNetworks = 9,
+    /// The RELEASE of a bond counts, unless another member may still have the address.
+    BondReleases = 9,
+    /// An import brings the name that a client of this cluster has sent the old server since.
+    ImportedRenames = 9,
 }
 
 impl State {

@@ -145,6 +145,9 @@ pub struct Act {
     /// The params of an order, without the values of secure ones. Since schema 6.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub params: BTreeMap<String, Value>,
+    /// Whether a tenant has set the static addresses of the object. Since schema 9.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub tenant_network: bool,
 }
 
 impl Act {
@@ -168,6 +171,7 @@ impl Act {
             before_revision: None,
             subject: None,
             params: BTreeMap::new(),
+            tenant_network: false,
         }
     }
 }

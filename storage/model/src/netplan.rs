@@ -4,12 +4,14 @@
 //! Since schema 8, DHCP takes bonds and static addresses from the result, so reading these differently needs a schema.
 
 mod declared;
+mod omission;
 mod version_1;
 
 use ipnet::IpNet;
 use serde_json::{Map, Value, json};
 
 pub use self::declared::{DeclaredInterface, DeclaredNetwork, InterfaceKind};
+pub use self::omission::NetworkOmission;
 
 /// The key around the settings in a whole file.
 pub const TOP: &str = "network";
@@ -79,6 +81,9 @@ pub fn read(written: &Value) -> Value {
                 read_link(link);
                 if kind == "ethernets" {
                     link.entry("match").or_insert_with(|| json!({"name": name}));
+                } else if kind == "bridges" {
+                    // A bridge for VMs needs no port.
+                    link.entry("interfaces").or_insert_with(|| json!([]));
                 }
             }
         }

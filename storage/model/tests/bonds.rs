@@ -155,3 +155,29 @@ fn a_request_for_a_static_address_is_granted_below_schema_8() {
     put_machine(&mut world, 1, &[1], fixed([100]));
     world.bind(&client(8), ip(100)).unwrap();
 }
+
+#[test]
+fn a_bond_releases_its_address_unless_another_member_may_have_it() {
+    for (schema, members, renewals, is_released) in [
+        (8, &[1][..], 0, false),
+        (9, &[1], 0, true),
+        (9, &[2, 1], 0, false),
+        (9, &[1, 2, 1], 1, false),
+        (9, &[2, 1], 2, true),
+    ] {
+        let mut world = world(schema);
+        put_machine(&mut world, 1, &[1, 2], bond(1, 2));
+        for member in members {
+            world.bind(&client(*member), ip(103)).unwrap();
+        }
+        for _ in 0..renewals {
+            world.pass(COMMITTED / 2);
+            world.bind(&client(1), ip(103)).unwrap();
+        }
+        reload(&mut world);
+        world.release(&client(1), ip(103)).result.unwrap();
+        world.reclaim();
+        let is_free = world.bind(&client(9), ip(103)).is_ok();
+        assert_eq!(is_free, is_released, "{schema} {members:?} {renewals}");
+    }
+}

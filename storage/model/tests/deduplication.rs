@@ -58,6 +58,7 @@ fn put(number: u128, remember: Option<Remember>, contents: &str) -> Proposal {
         origin: None,
         if_match: None,
         overridden: Vec::new(),
+        tenant_network: false,
         remember,
         command: Command::Put {
             object: Object::Template(Template {

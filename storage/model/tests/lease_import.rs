@@ -233,3 +233,20 @@ proptest! {
         }
     }
 }
+
+#[test]
+fn a_client_that_was_back_at_the_old_server_brings_its_new_name() {
+    for (schema, ago, is_renamed) in [(8, 10, false), (9, 100, false), (9, 10, true)] {
+        let mut world = world(schema);
+        world.bind(&client(1), ip(105)).unwrap();
+        world.pass(50);
+        let renamed = OldLease {
+            hostname: Some("renamed".to_owned()),
+            ..old(&world, 1, 105, ago, 500)
+        };
+        import(&mut world, std::slice::from_ref(&renamed));
+        let name = world.lease(ip(105)).hostname.as_deref();
+        assert_eq!(name == Some("renamed"), is_renamed, "{schema} {ago}");
+        assert_eq!(import(&mut world, &[renamed])[0].0, Adoption::Known);
+    }
+}

@@ -58,6 +58,7 @@ impl World {
                 origin: None,
                 if_match: None,
                 overridden: Vec::new(),
+                tenant_network: false,
                 remember: None,
                 command,
             }],

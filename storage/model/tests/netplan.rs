@@ -52,3 +52,9 @@ fn what_has_no_counterpart_stays_for_the_schema_to_refuse() {
     assert_eq!(read["route"]["gateway"], "198.51.100.1");
     assert_eq!(read["loopback"]["name"], "lo");
 }
+
+#[test]
+fn a_bridge_needs_no_ports() {
+    let written = json!({"bridges": {"br-vm": {"addresses": ["10.205.0.1/24"]}}});
+    assert_eq!(read(&written)["bridges"]["br-vm"]["interfaces"], json!([]));
+}

@@ -37,6 +37,7 @@ impl Log {
             origin: None,
             if_match,
             overridden: Vec::new(),
+            tenant_network: false,
             remember: None,
             command,
         });

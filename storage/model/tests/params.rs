@@ -31,6 +31,7 @@ impl Log {
                 origin: None,
                 if_match: None,
                 overridden: Vec::new(),
+                tenant_network: false,
                 remember: None,
                 command,
             }],

@@ -60,6 +60,7 @@ pub fn entry(at: Timestamp, command: Command) -> Entry {
             origin: None,
             if_match: None,
             overridden: Vec::new(),
+            tenant_network: false,
             remember: None,
             command,
         }],

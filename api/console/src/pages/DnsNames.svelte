@@ -18,6 +18,7 @@
   import { firstOf } from '../site/search';
   import { session } from '../site/session.svelte';
   import { capital, number } from '../site/words';
+  import NameHandover from './NameHandover.svelte';
 
   type Name = Schema['ZoneName'];
 
@@ -26,11 +27,16 @@
   const REST_MS = 10_000;
   const NEEDED = ['machines', 'reservations', 'leases'];
   const { name }: { name?: string } = $props();
-  const zones = query(() => () => readAll<Pick<Schema['Zone'], 'name'>>('/search/zones', { fields: 'name' }), {
-    on: ['zone'],
-  });
+  const zones = query(
+    () => () =>
+      readAll<Pick<Schema['Zone'], 'name' | 'update_servers'>>('/search/zones', { fields: 'name,update_servers' }),
+    {
+      on: ['zone'],
+    },
+  );
   const all = $derived(zones.value?.items.map((it) => it.name) ?? []);
   const zone = $derived(name ?? all[0] ?? '');
+  const hasServer = $derived(zones.value?.items.some((it) => it.name === zone && it.update_servers?.length));
   const lacking = NEEDED.find((it) => !session.may('read', it));
   let most = $state(PAGE);
   const names = query(
@@ -103,6 +109,9 @@
   {:else if lacking}
     <Lacking verb="read" kind={lacking} />
   {:else}
+    {#if hasServer && session.offers('admin', 'cluster')}
+      {#key zone}<NameHandover {zone} />{/key}
+    {/if}
     <Loaded answer={names}>
       {#snippet children({ items, isWhole })}
         {@const found = items.filter((item) => words.every((word) => has(item, word)))}

@@ -313,6 +313,7 @@ impl RenderContext<'_> {
         let https_urls = https_urls.map(|url| format!("{url}/machines/{}", machine.uuid));
         without_nulls(json!({
             "name": machine.name,
+            "host_name": muster_storage::state::os_host_name(&machine.name),
             "uuid": machine.uuid,
             "mac": macs.first(),
             "macs": macs,

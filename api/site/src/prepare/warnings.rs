@@ -88,6 +88,7 @@ const RULES: &[Rule] = &[
     bios_passwords,
     wrong_raid_volumes,
     install_params::warnings,
+    has_unused_network_parts,
     newer_params::warnings,
     dhcp::warnings,
     steps::warnings,
@@ -102,7 +103,7 @@ const SITE_RULES: &[Rule] = &[
     dhcp::unknown_classes,
     has_unused_reservation,
     is_for_removed_nic,
-    has_unknown_bond_member,
+    has_unusable_network,
     has_unfit_media,
 ];
 
@@ -337,13 +338,20 @@ fn is_for_removed_nic(state: &State, object: &Object) -> Vec<String> {
     warning().into_iter().collect()
 }
 
-fn has_unknown_bond_member(state: &State, object: &Object) -> Vec<String> {
+fn has_unused_network_parts(state: &State, object: &Object) -> Vec<String> {
+    let omissions = state.network_omissions_in(object);
+    omissions.iter().map(visible::network_omission).collect()
+}
+
+/// These can come from a profile or a claim, and depend on the machine's inventory.
+fn has_unusable_network(state: &State, object: &Object) -> Vec<String> {
     let Object::Machine(written) = object else {
         return Vec::new();
     };
     let machine = state.machine(&written.name);
-    let warning = machine.and_then(|machine| visible::unknown_bond_member(state, machine));
-    warning.into_iter().collect()
+    machine.map_or_else(Vec::new, |machine| {
+        visible::network_warnings(state, machine)
+    })
 }
 
 fn has_unfit_media(state: &State, object: &Object) -> Vec<String> {

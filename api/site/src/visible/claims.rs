@@ -148,17 +148,20 @@ fn addresses(state: &State, machine: &Machine) -> Vec<String> {
     addresses.map(|address| address.to_string()).collect()
 }
 
-/// The conflicts of the static addresses that the machines of a claim have.
+/// The conflicts of the static addresses that the machines of a claim have, and what its `network` has in vain.
 fn address_warnings(rights: &Rights, state: &State, machines: &[&Machine]) -> Vec<String> {
     let readable = machines
         .iter()
         .filter(|machine| field(rights, &Target::machine(machine), "address"));
     let warnings = readable.flat_map(|machine| {
         let conflicts = state.address_conflicts_of(machine).into_iter();
-        conflicts.map(|conflict| {
-            let text = super::address_conflict(rights, &conflict);
-            format!("machine `{}`: {text}", machine.name)
-        })
+        let of_claim = state.has_network_of_claim(machine);
+        let omissions = of_claim.then(|| state.network_omissions(machine));
+        let omissions = omissions.into_iter().flatten();
+        conflicts
+            .map(|conflict| super::address_conflict(rights, &conflict))
+            .chain(omissions.map(|omission| super::network_omission(&omission)))
+            .map(|text| format!("machine `{}`: {text}", machine.name))
     });
     warnings.take(WARNINGS_MAX).collect()
 }

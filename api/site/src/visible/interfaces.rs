@@ -3,7 +3,7 @@
 use muster_storage::State;
 use muster_storage::access::{Rights, Target};
 use muster_storage::model::Machine;
-use muster_storage::model::netplan::InterfaceKind;
+use muster_storage::model::netplan::{InterfaceKind, NetworkOmission};
 use muster_storage::state::{AddressConflict, AddressRival, AddressSource, MachineInterface};
 use muster_types::interfaces::{InterfaceAddress, MachineInterfaces, NetworkInterface};
 
@@ -21,7 +21,7 @@ pub fn interfaces(rights: &Rights, state: &State, machine: &Machine) -> MachineI
         warnings: conflicts
             .iter()
             .map(|conflict| address_conflict(rights, conflict))
-            .chain(unknown_bond_member(state, machine))
+            .chain(network_warnings(state, machine))
             .collect(),
     }
 }
@@ -84,8 +84,22 @@ pub fn address_conflict(rights: &Rights, conflict: &AddressConflict<'_>) -> Stri
     format!("the static address {address} {problem}")
 }
 
+/// What Muster leaves out of a machine's param `network`, or cannot use.
+pub fn network_warnings(state: &State, machine: &Machine) -> Vec<String> {
+    let omissions = state.network_omissions(machine).into_iter();
+    omissions
+        .map(|omission| network_omission(&omission))
+        .chain(unknown_bond_member(state, machine))
+        .collect()
+}
+
+/// The same words for a machine and for the profile that it has the param from.
+pub fn network_omission(omission: &NetworkOmission) -> String {
+    format!("param `network`: {omission}")
+}
+
 /// A warning about a bond whose members DHCP cannot take for one client.
-pub fn unknown_bond_member(state: &State, machine: &Machine) -> Option<String> {
+fn unknown_bond_member(state: &State, machine: &Machine) -> Option<String> {
     let (bond, member) = state.unknown_bond_member(machine)?;
     Some(format!(
         "in param `network`, member {member} of {bond} is none of the machine's NICs, so the bond may miss its address; \

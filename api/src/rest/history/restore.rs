@@ -218,17 +218,10 @@ impl Restore<'_> {
             earlier.object.kind(),
             present.unwrap_or(&earlier.object).key(),
         );
-        let answer = put_document(
-            app,
-            Caller::clone(caller),
-            kind,
-            &key,
-            document,
-            revision,
-            mode,
-            *force,
-        )
-        .await?;
+        let mut writer = Caller::clone(caller);
+        writer.restores_tenant_network = earlier.act.as_ref().is_some_and(|act| act.tenant_network);
+        let answer =
+            put_document(app, writer, kind, &key, document, revision, mode, *force).await?;
         match &caller.dry_run {
             Some(dry_run) => {
                 dry_run.warn(warnings);

@@ -158,6 +158,7 @@ impl Api {
             origin: None,
             if_match: None,
             overridden: Vec::new(),
+            tenant_network: false,
             remember: None,
             command,
         };

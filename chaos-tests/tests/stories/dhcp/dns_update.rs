@@ -1,4 +1,7 @@
-//! A zone publishes its names to a real BIND, whatever fails meanwhile, and leaves the records of others alone.
+//! A zone publishes its names to a real BIND, Knot or PowerDNS, whatever fails meanwhile, and leaves the records of others
+//! alone.
+
+mod refusals;
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -9,17 +12,42 @@ use std::time::Duration;
 use anyhow::{Result, ensure};
 use dhcproto::v4::DhcpOption;
 use muster_chaos::clients::dhcp::{Client, Port};
-use muster_chaos::lab::bind::{self, Bind, OPEN};
 use muster_chaos::lab::cluster::Cluster;
 use muster_chaos::lab::daemon::Daemon;
+use muster_chaos::lab::dns_server::{self, DnsServer, Make, NO_TRANSFERS, OPEN, READ_ONLY};
 use muster_chaos::lab::ipv6::{self, Families};
 use muster_chaos::lab::{Lab, content, wait_until};
 
 use crate::{MAC, TIMEOUT, with_logs};
 
+/// Declares a module of tests for each story, with one test for each make of server.
+macro_rules! with_each_make {
+    ($($story:ident)*) => {$(
+        mod $story {
+            use muster_chaos::lab::dns_server::Make;
+
+            cases! {
+                bind: super::$story(Make::Bind);
+                knot: super::$story(Make::Knot);
+                power_dns: super::$story(Make::PowerDns);
+            }
+        }
+    )*};
+}
+pub(super) use with_each_make;
+
+with_each_make! {
+    the_records_are_right_after_leases_a_rename_an_expiry_a_restart_and_a_killed_leader
+    what_others_write_at_a_published_name_stays_as_it_is
+    publishing_returns_to_the_primary_from_a_server_that_takes_no_updates
+    names_below_a_wildcard_alias_are_published_and_withdrawn_without_transfers
+    the_same_record_of_another_cluster_is_a_conflict
+    a_machine_has_its_primary_address_and_the_name_of_its_os
+}
+
 /// The zone of the server. Muster's zone is a domain inside it.
-const FORWARD: &str = "example.org";
-const REVERSE: &str = "77.10.in-addr.arpa";
+pub(super) const FORWARD: &str = "example.org";
+pub(super) const REVERSE: &str = "77.10.in-addr.arpa";
 const REVERSE6: &str = "8.b.d.0.1.0.0.2.ip6.arpa";
 
 /// The IPv6 address of [`MAC`], and its reverse name.
@@ -32,8 +60,8 @@ const CHECKED: Duration = Duration::from_secs(120);
 fn zone() -> String {
     format!(
         "{{kind: zone, name: lab.example.org, update_servers: [{}], tsig_key: muster, tsig_secret: {}}}",
-        bind::ADDRESS,
-        bind::SECRET
+        dns_server::ADDRESS,
+        dns_server::SECRET
     )
 }
 
@@ -90,12 +118,12 @@ fn lines(records: &[&str]) -> Vec<String> {
 }
 
 /// Waits until the zones have exactly these records, apart from those of the nodes, and no marker without records.
-fn expect(bind: &Bind, zones: &[&str], what: &str, expected: &[&Vec<String>]) -> Result<()> {
+fn expect(server: &DnsServer, zones: &[&str], what: &str, expected: &[&Vec<String>]) -> Result<()> {
     let expected: BTreeSet<String> = expected.iter().copied().flatten().cloned().collect();
     wait_until(what, CHECKED, || {
         let mut found = BTreeSet::new();
         for zone in zones {
-            found.extend(bind.records(zone)?);
+            found.extend(server.records(zone)?);
         }
         for marker in found
             .iter()
@@ -121,7 +149,7 @@ fn expect(bind: &Bind, zones: &[&str], what: &str, expected: &[&Vec<String>]) ->
 }
 
 /// Waits until `doctor` says a text, or no longer says it.
-fn doctor(cluster: &Cluster, text: &str, is_said: bool) -> Result<()> {
+pub(super) fn doctor(cluster: &Cluster, text: &str, is_said: bool) -> Result<()> {
     wait_until(&format!("doctor about `{text}`"), CHECKED, || {
         let said = cluster.cli(&["doctor"])?.stdout;
         ensure!(
@@ -140,18 +168,17 @@ fn metric(cluster: &Cluster, name: &str, is_right: impl Fn(f64) -> bool) -> Resu
     })
 }
 
-#[test]
-#[ignore = "needs the lab"]
-fn bind_has_the_right_records_after_leases_a_rename_an_expiry_its_restart_and_a_killed_leader()
--> Result<()> {
+fn the_records_are_right_after_leases_a_rename_an_expiry_a_restart_and_a_killed_leader(
+    make: Make,
+) -> Result<()> {
     let cluster = Cluster::found_in(Lab::with(Families::Both)?, 3)?;
     with_logs(&cluster, || {
         let zones = [FORWARD, REVERSE, REVERSE6];
-        let mut bind = Bind::new(cluster.lab())?;
+        let mut server = DnsServer::new(cluster.lab(), make)?;
         let config = zones.map(|zone| (zone, OPEN));
-        bind.start("hmac-sha256", &config)?;
+        server.start("hmac-sha256", &config)?;
         let foreign = lines(&["www.lab.example.org. 300 A 192.0.2.80"]);
-        bind.update(&[&format!("add {}", foreign[0])])?;
+        server.update(&[&format!("add {}", foreign[0])])?;
         let machine = format!("{{kind: machine, name: web1, macs: ['{MAC}']}}");
         cluster.apply(&format!(
             "{}---\n{machine}\n---\n{}",
@@ -186,7 +213,7 @@ fn bind_has_the_right_records_after_leases_a_rename_an_expiry_its_restart_and_a_
         lease(&port, 2, "www")?;
         let (web, web6) = (host("web1", address), host6("web1"));
         expect(
-            &bind,
+            &server,
             &zones,
             "the leases",
             &[&foreign, &laptop, &web, &web6],
@@ -198,45 +225,45 @@ fn bind_has_the_right_records_after_leases_a_rename_an_expiry_its_restart_and_a_
         cluster.cli(&["machines", "rename", "web1", "db1"])?.ok()?;
         let db = [host("db1", address), host6("db1")].concat();
         let tablet = host("tablet", lease(&port, 1, "tablet")?);
-        expect(&bind, &zones, "the new names", &[&foreign, &db, &tablet])?;
+        expect(&server, &zones, "the new names", &[&foreign, &db, &tablet])?;
 
         patch(&cluster, "settings", "cluster", "lease_margin_secs: 1")?;
         patch(&cluster, "subnets", "lab", "lease_secs: 15")?;
         let guest = host("guest", lease(&port, 3, "guest")?);
         patch(&cluster, "subnets", "lab", "lease_secs: 3600")?;
         expect(
-            &bind,
+            &server,
             &zones,
             "a short lease",
             &[&foreign, &db, &tablet, &guest],
         )?;
-        expect(&bind, &zones, "its expiry", &[&foreign, &db, &tablet])?;
+        expect(&server, &zones, "its expiry", &[&foreign, &db, &tablet])?;
 
         // DHCP goes on without the server, and both the new and the ended name follow.
-        bind.kill();
+        server.kill();
         let phone = host("phone", lease(&port, 1, "phone")?);
         doctor(&cluster, "10.77.0.53:53 cannot be reached", true)?;
         metric(&cluster, "muster_dns_update_delay_seconds", |secs| {
             secs > 0.0
         })?;
-        bind.start("hmac-sha256", &config)?;
+        server.start("hmac-sha256", &config)?;
         expect(
-            &bind,
+            &server,
             &zones,
-            "the restart of BIND",
+            "the restart of the server",
             &[&foreign, &db, &phone],
         )?;
 
         // Only the leader that is killed has known that these names are on the server.
-        bind.kill();
+        server.kill();
         cluster.cli(&["machines", "delete", "db1"])?.ok()?;
         let watch = host("watch", lease(&port, 1, "watch")?);
         cluster.node(cluster.wait_leader(TIMEOUT)?).kill()?;
         cluster.wait_leader(TIMEOUT)?;
         let printer = host("printer", lease(&port, 4, "printer")?);
-        bind.start("hmac-sha256", &config)?;
+        server.start("hmac-sha256", &config)?;
         expect(
-            &bind,
+            &server,
             &zones,
             "the new leader",
             &[&foreign, &watch, &printer],
@@ -247,27 +274,25 @@ fn bind_has_the_right_records_after_leases_a_rename_an_expiry_its_restart_and_a_
         })?;
 
         patch_zone(&cluster, "publish: withdraw")?;
-        expect(&bind, &zones, "the withdrawal", &[&foreign])?;
+        expect(&server, &zones, "the withdrawal", &[&foreign])?;
         metric(&cluster, "muster_dns_update_names", |count| count == 0.0)?;
-        ensure!(bind.records(FORWARD)?.len() == 1 && bind.records(REVERSE)?.is_empty());
+        ensure!(server.records(FORWARD)?.len() == 1 && server.records(REVERSE)?.is_empty());
         ensure!(
             cluster
                 .nodes()
                 .iter()
-                .all(|node| !node.log().contains(bind::SECRET))
+                .all(|node| !node.log().contains(dns_server::SECRET))
         );
         Ok(())
     })
 }
 
-#[test]
-#[ignore = "needs the lab"]
-fn what_others_write_at_a_published_name_stays_as_it_is() -> Result<()> {
+fn what_others_write_at_a_published_name_stays_as_it_is(make: Make) -> Result<()> {
     let cluster = Cluster::found(1)?;
     with_logs(&cluster, || {
         let zones = [FORWARD, REVERSE];
-        let mut bind = Bind::new(cluster.lab())?;
-        bind.start("hmac-sha256", &zones.map(|zone| (zone, OPEN)))?;
+        let mut server = DnsServer::new(cluster.lab(), make)?;
+        server.start("hmac-sha256", &zones.map(|zone| (zone, OPEN)))?;
         let before = lines(&[
             "*.lab.example.org. 300 A 192.0.2.1",
             "alias.lab.example.org. 300 CNAME example.org.",
@@ -276,7 +301,7 @@ fn what_others_write_at_a_published_name_stays_as_it_is() -> Result<()> {
         ]);
         before
             .iter()
-            .try_for_each(|record| bind.update(&[&format!("add {record}")]))?;
+            .try_for_each(|record| server.update(&[&format!("add {record}")]))?;
         cluster.apply(&format!("{}---\n{}", content::SUBNET, zone()))?;
         let names = ["edited", "shared", "dual", "lost", "alias", "static"];
         names
@@ -293,7 +318,7 @@ fn what_others_write_at_a_published_name_stays_as_it_is() -> Result<()> {
         ]
         .concat();
         expect(
-            &bind,
+            &server,
             &zones,
             "the free names",
             &[&before, &made, &of_static],
@@ -305,20 +330,20 @@ fn what_others_write_at_a_published_name_stays_as_it_is() -> Result<()> {
             "shared.lab.example.org. 60 A 192.0.2.22",
             "dual.lab.example.org. 600 AAAA 2001:db8::23",
         ]);
-        bind.update(&[
+        server.update(&[
             "delete edited.lab.example.org A",
             "delete lost.lab.example.org A",
         ])?;
         later
             .iter()
-            .try_for_each(|record| bind.update(&[&format!("add {record}")]))?;
+            .try_for_each(|record| server.update(&[&format!("add {record}")]))?;
         for (name, last) in [("shared", 22), ("dual", 23)] {
             reserve(&cluster, name, last + 10)?;
             unreserve(&cluster, last)?;
         }
         let made = [at("lost", 24), at("dual", 33)].concat();
         expect(
-            &bind,
+            &server,
             &zones,
             "the edits",
             &[&before, &later, &made, &of_static],
@@ -329,13 +354,13 @@ fn what_others_write_at_a_published_name_stays_as_it_is() -> Result<()> {
             true,
         )?;
 
-        bind.update(&["delete shared.lab.example.org A"])?;
+        server.delete(FORWARD, "shared.lab.example.org", "A")?;
         let (later, made) = (
             vec![later[0].clone(), later[2].clone()],
             [made, at("shared", 32)].concat(),
         );
         expect(
-            &bind,
+            &server,
             &zones,
             "a freed name",
             &[&before, &later, &made, &of_static],
@@ -347,89 +372,22 @@ fn what_others_write_at_a_published_name_stays_as_it_is() -> Result<()> {
             .iter()
             .map(|record| record.replace(" 60 ", " 120 "))
             .collect();
-        expect(&bind, &zones, "a new TTL", &[&before, &later, &longer])?;
+        expect(&server, &zones, "a new TTL", &[&before, &later, &longer])?;
         patch_zone(&cluster, "publish: withdraw")?;
-        expect(&bind, &zones, "the withdrawal", &[&before, &later])
+        expect(&server, &zones, "the withdrawal", &[&before, &later])
     })
 }
 
-#[test]
-#[ignore = "needs the lab"]
-fn doctor_says_what_the_server_refuses_and_the_rest_is_published() -> Result<()> {
-    let cluster = Cluster::found(1)?;
-    with_logs(&cluster, || {
-        let mut bind = Bind::new(cluster.lab())?;
-        let picky = "update-policy { deny muster name boss.lab.example.org ANY; grant muster zonesub ANY; }; \
-                     allow-transfer { key admin; };";
-        bind.start("hmac-sha512", &[(FORWARD, picky)])?;
-        cluster.apply(&format!("{}---\n{}", content::SUBNET, zone()))?;
-        reserve(&cluster, "boss", 21)?;
-        reserve(&cluster, "clerk", 22)?;
-        doctor(&cluster, "BADKEY", true)?;
-        patch_zone(
-            &cluster,
-            "{tsig_algorithm: hmac-sha512, tsig_secret: d3Jvbmcgc2VjcmV0}",
-        )?;
-        doctor(&cluster, "BADSIG", true)?;
-        metric(&cluster, "muster_dns_update_up", |up| up == 0.0)?;
-
-        // Nothing listens at the first server.
-        let servers = format!("['{0}:54', {0}]", bind::ADDRESS);
-        patch_zone(
-            &cluster,
-            &format!(
-                "{{update_servers: {servers}, tsig_secret: {}}}",
-                bind::SECRET
-            ),
-        )?;
-        let clerk = host("clerk", [10, 77, 0, 22]);
-        expect(
-            &bind,
-            &[FORWARD],
-            "the allowed name",
-            &[&clerk[..1].to_vec()],
-        )?;
-        doctor(
-            &cluster,
-            "answers REFUSED to updates of example.org for boss.lab.example.org",
-            true,
-        )?;
-        doctor(&cluster, "has no zone for 0.77.10.in-addr.arpa", true)?;
-        doctor(&cluster, "does not transfer example.org", true)?;
-
-        // Without a transfer, the task that follows new settings still recognises its names.
-        bind.start("hmac-sha1", &[(FORWARD, picky), (REVERSE, "")])?;
-        patch_zone(&cluster, "tsig_algorithm: hmac-sha1")?;
-        doctor(
-            &cluster,
-            "answers REFUSED to updates of 77.10.in-addr.arpa",
-            true,
-        )?;
-        unreserve(&cluster, 22)?;
-        expect(&bind, &[FORWARD], "an ended name", &[])?;
-
-        bind.start("hmac-sha1", &[(FORWARD, OPEN), (REVERSE, OPEN)])?;
-        expect(
-            &bind,
-            &[FORWARD, REVERSE],
-            "the open server",
-            &[&host("boss", [10, 77, 0, 21])],
-        )?;
-        doctor(&cluster, "dns-updates", false)
-    })
-}
-
-#[test]
-#[ignore = "needs the lab"]
-fn publishing_returns_to_the_primary_from_a_server_that_takes_no_updates() -> Result<()> {
+fn publishing_returns_to_the_primary_from_a_server_that_takes_no_updates(make: Make) -> Result<()> {
     let cluster = Cluster::found(1)?;
     with_logs(&cluster, || {
         let zones = [FORWARD, REVERSE];
         let config = zones.map(|zone| (zone, OPEN));
-        let mut primary = Bind::new(cluster.lab())?;
+        let mut primary = DnsServer::new(cluster.lab(), make)?;
         primary.start("hmac-sha256", &config)?;
-        let mut second = Bind::at(cluster.lab(), "second", Ipv4Addr::new(10, 77, 0, 54))?;
-        let read_only = zones.map(|zone| (zone, "allow-transfer { key muster; };"));
+        let mut second =
+            DnsServer::at(cluster.lab(), make, "second", Ipv4Addr::new(10, 77, 0, 54))?;
+        let read_only = zones.map(|zone| (zone, READ_ONLY));
         second.start("hmac-sha256", &read_only)?;
         let both = zone().replace(']', ", 10.77.0.54]");
         cluster.apply(&format!("{}---\n{both}", content::SUBNET))?;
@@ -439,11 +397,7 @@ fn publishing_returns_to_the_primary_from_a_server_that_takes_no_updates() -> Re
 
         primary.kill();
         reserve(&cluster, "late", 22)?;
-        doctor(
-            &cluster,
-            "10.77.0.54:53 takes no updates: it answers REFUSED",
-            true,
-        )?;
+        doctor(&cluster, "10.77.0.54:53 takes no updates: it answers", true)?;
         metric(&cluster, "muster_dns_update_up", |up| up == 0.0)?;
         primary.start("hmac-sha256", &config)?;
         let late = host("late", [10, 77, 0, 22]);
@@ -459,48 +413,47 @@ fn pause(cluster: &Cluster) -> Result<()> {
     metric(cluster, "muster_dns_update_up", |up| up == 0.0)
 }
 
-#[test]
-#[ignore = "needs the lab"]
-fn names_below_a_wildcard_alias_are_published_and_withdrawn_without_transfers() -> Result<()> {
+fn names_below_a_wildcard_alias_are_published_and_withdrawn_without_transfers(
+    make: Make,
+) -> Result<()> {
     let cluster = Cluster::found(1)?;
     with_logs(&cluster, || {
         let zones = [FORWARD, REVERSE];
-        let closed = OPEN.replace("key muster; ", "");
-        let config = zones.map(|zone| (zone, closed.as_str()));
-        let mut bind = Bind::new(cluster.lab())?;
-        bind.start("hmac-sha256", &config[1..])?;
+        let config = zones.map(|zone| (zone, NO_TRANSFERS));
+        let mut server = DnsServer::new(cluster.lab(), make)?;
+        server.start("hmac-sha256", &config[1..])?;
         cluster.apply(content::SUBNET)?;
         reserve(&cluster, "web", 21)?;
         cluster.apply(&zone())?;
         doctor(&cluster, "has no zone for lab.example.org", true)?;
-        let waiting = r#"muster_dns_update_names{zone="lab.example.org",state="waiting""#;
-        metric(&cluster, waiting, |count| count == 0.0)?;
-        ensure!(bind.records(REVERSE)?.is_empty(), "a PTR record to nothing");
+        wait_idle(&cluster)?;
+        ensure!(
+            server.records(REVERSE)?.is_empty(),
+            "a PTR record to nothing"
+        );
 
         pause(&cluster)?;
-        bind.start("hmac-sha256", &config)?;
+        server.start("hmac-sha256", &config)?;
         let wildcard = lines(&["*.example.org. 300 CNAME www.example.net."]);
-        bind.update(&[&format!("add {}", wildcard[0])])?;
+        server.update(&[&format!("add {}", wildcard[0])])?;
         patch_zone(&cluster, "publish: all")?;
         let web = host("web", [10, 77, 0, 21]);
-        expect(&bind, &zones, "the name", &[&wildcard, &web])?;
+        expect(&server, &zones, "the name", &[&wildcard, &web])?;
 
         pause(&cluster)?;
         patch_zone(&cluster, "publish: withdraw")?;
-        expect(&bind, &zones, "the withdrawal", &[&wildcard])?;
+        expect(&server, &zones, "the withdrawal", &[&wildcard])?;
         doctor(&cluster, "does not transfer example.org", true)
     })
 }
 
-#[test]
-#[ignore = "needs the lab"]
-fn the_same_record_of_another_cluster_is_a_conflict() -> Result<()> {
+fn the_same_record_of_another_cluster_is_a_conflict(make: Make) -> Result<()> {
     let cluster = Cluster::found(1)?;
     with_logs(&cluster, || {
         let zones = [FORWARD, REVERSE];
-        let mut bind = Bind::new(cluster.lab())?;
-        bind.start("hmac-sha256", &zones.map(|zone| (zone, OPEN)))?;
-        bind.update(&[
+        let mut server = DnsServer::new(cluster.lab(), make)?;
+        server.start("hmac-sha256", &zones.map(|zone| (zone, OPEN)))?;
+        server.update(&[
             "add web.lab.example.org. 60 A 10.77.0.21",
             "add _muster.web.lab.example.org. 60 TXT owner=0123456789abcdef ttl=60 A=10.77.0.21",
         ])?;
@@ -510,6 +463,27 @@ fn the_same_record_of_another_cluster_is_a_conflict() -> Result<()> {
     })
 }
 
+/// A site with so many named reservations, and their records.
+fn large_site(hosts: u32) -> (String, Vec<String>) {
+    let mut site = format!(
+        "{{kind: subnet, name: big, cidr: 10.77.64.0/18}}\n---\n{}---\n{}",
+        content::SUBNET,
+        zone()
+    );
+    let mut records = Vec::new();
+    for number in 0..hosts {
+        let (high, low) = (64 + number / 200, 1 + number % 200);
+        let name = format!("h{number}.lab.example.org");
+        let address = format!("10.77.{high}.{low}");
+        site += &format!(
+            "\n---\n{{kind: reservation, address: {address}, mac: '02:00:00:00:{high:02x}:{low:02x}', name: {name}}}"
+        );
+        records.push(format!("{name}. 60 A {address}"));
+        records.push(format!("{low}.{high}.77.10.in-addr.arpa. 60 PTR {name}."));
+    }
+    (site, records)
+}
+
 #[test]
 #[ignore = "needs the lab"]
 fn a_restored_cluster_owns_its_records_and_sends_only_what_has_changed() -> Result<()> {
@@ -517,30 +491,13 @@ fn a_restored_cluster_owns_its_records_and_sends_only_what_has_changed() -> Resu
     const HOSTS: u32 = 1000;
     let cluster = Cluster::found(1)?;
     with_logs(&cluster, || {
-        let mut bind = Bind::new(cluster.lab())?;
+        let mut server = DnsServer::new(cluster.lab(), Make::Bind)?;
         let (zones, node) = ([FORWARD, REVERSE], cluster.node(0));
         let config = zones.map(|zone| (zone, OPEN));
-        bind.start("hmac-sha256", &config)?;
-        let mut site = format!(
-            "{{kind: subnet, name: big, cidr: 10.77.16.0/20}}\n---\n{}---\n{}",
-            content::SUBNET,
-            zone()
-        );
-        let mut many = Vec::new();
-        for number in 0..HOSTS {
-            let (high, low) = (16 + number / 200, 1 + number % 200);
-            let (name, address) = (
-                format!("h{number}.lab.example.org"),
-                format!("10.77.{high}.{low}"),
-            );
-            site += &format!(
-                "\n---\n{{kind: reservation, address: {address}, mac: '02:00:00:00:{high:02x}:{low:02x}', name: {name}}}"
-            );
-            many.push(format!("{name}. 60 A {address}"));
-            many.push(format!("{low}.{high}.77.10.in-addr.arpa. 60 PTR {name}."));
-        }
+        server.start("hmac-sha256", &config)?;
+        let (site, many) = large_site(HOSTS);
         cluster.apply(&site)?;
-        expect(&bind, &zones, "all hosts", &[&many])?;
+        expect(&server, &zones, "all hosts", &[&many])?;
 
         cluster.cli(&["cluster", "rotate-keys"])?.ok()?;
         let place = |name: &str| cluster.lab().dir().join(name).display().to_string();
@@ -550,26 +507,29 @@ fn a_restored_cluster_owns_its_records_and_sends_only_what_has_changed() -> Resu
             .ok()?;
         reserve(&cluster, "later", 21)?;
         expect(
-            &bind,
+            &server,
             &zones,
             "a later name",
             &[&many, &host("later", [10, 77, 0, 21])],
         )?;
 
         node.stop(TIMEOUT)?;
-        bind.start("hmac-sha256", &config)?;
+        server.start("hmac-sha256", &config)?;
         fs::remove_dir_all(node.data_dir())?;
         node.cli(&["restore", &file, "--passphrase-file", &passphrase])?
             .ok()?;
         node.start()?;
         node.wait_serving(TIMEOUT)?;
+        let adoption = cluster.cli(&["zones", "adopt", "lab.example.org", "--dry-run"])?;
+        ensure!(adoption.stderr.contains("cluster resume"), "{adoption:?}");
+        ensure!(!server.log().contains("key muster"), "{}", server.log());
         cluster.cli(&["cluster", "resume"])?.ok()?;
-        expect(&bind, &zones, "the restore", &[&many])?;
+        expect(&server, &zones, "the restore", &[&many])?;
         metric(&cluster, "muster_dns_update_delay_seconds", |secs| {
             secs == 0.0
         })?;
         doctor(&cluster, "dns-updates", false)?;
-        let log = bind.log();
+        let log = server.log();
         let requests = log
             .lines()
             .filter(|line| line.contains("key muster"))
@@ -592,4 +552,69 @@ fn a_restored_cluster_owns_its_records_and_sends_only_what_has_changed() -> Resu
         ensure!(listed.contains(r#""paused""#), "{listed}");
         Ok(())
     })
+}
+
+fn a_machine_has_its_primary_address_and_the_name_of_its_os(make: Make) -> Result<()> {
+    let cluster = Cluster::found(1)?;
+    with_logs(&cluster, || {
+        let zones = [FORWARD, REVERSE];
+        let mut server = DnsServer::new(cluster.lab(), make)?;
+        server.start("hmac-sha256", &zones.map(|zone| (zone, OPEN)))?;
+        let machine = format!(
+            "{{kind: machine, name: gpu_01, macs: ['{MAC}']}}\n---\n\
+             {{kind: subnet, name: storage, cidr: 10.77.1.0/24}}\n---\n\
+             {{kind: reservation, address: 10.77.0.21, mac: '{MAC}'}}\n---\n\
+             {{kind: reservation, address: 10.77.1.21, mac: '{MAC}'}}"
+        );
+        cluster.apply(&format!(
+            "{}---\n{machine}\n---\n{}",
+            content::SUBNET,
+            zone()
+        ))?;
+        let mut records = host("gpu-01", [10, 77, 0, 21]);
+        records.push("21.1.77.10.in-addr.arpa. 60 PTR gpu-01.lab.example.org.".to_owned());
+        // BIND takes no underscore in a host name.
+        if make != Make::Bind {
+            records.push("gpu_01.lab.example.org. 60 A 10.77.0.21".to_owned());
+        }
+        expect(&server, &zones, "the machine", &[&records])?;
+        wait_idle(&cluster)?;
+        doctor(&cluster, "dns-updates", false)
+    })
+}
+
+/// Waits until the leader has worked through all names.
+fn wait_idle(cluster: &Cluster) -> Result<()> {
+    let waiting = r#"muster_dns_update_names{zone="lab.example.org",state="waiting""#;
+    metric(cluster, waiting, |count| count == 0.0)
+}
+
+mod long {
+    use std::time::Instant;
+
+    use super::*;
+
+    with_each_make!(ten_thousand_hosts_are_published);
+
+    /// The time is printed for the performance page.
+    fn ten_thousand_hosts_are_published(make: Make) -> Result<()> {
+        const HOSTS: u32 = 10_000;
+        let cluster = Cluster::found(3)?;
+        with_logs(&cluster, || {
+            let zones = [FORWARD, REVERSE];
+            let mut server = DnsServer::new(cluster.lab(), make)?;
+            server.start("hmac-sha256", &zones.map(|zone| (zone, OPEN)))?;
+            let (site, records) = large_site(HOSTS);
+            cluster.apply(&site.replace("tsig_key:", "publish: paused, tsig_key:"))?;
+            let start = Instant::now();
+            patch_zone(&cluster, "publish: all")?;
+            let published = r#"muster_dns_update_names{zone="lab.example.org",state="published""#;
+            wait_until("all names", Duration::from_secs(1800), || {
+                let count = cluster.node(cluster.leader()?).metric(published)?;
+                Ok((count >= f64::from(2 * HOSTS)).then_some(()))
+            })?;
+            println!("{make:?} has {HOSTS} hosts after {:.0?}", start.elapsed());
+            expect(&server, &zones, "all hosts", &[&records])
+        })
+    }
 }

@@ -1,6 +1,7 @@
 //! Muster takes the configuration, the address and the leases of a real DHCP server, and gives the last two back.
 //! No client notices.
 
+mod names;
 mod under_load;
 
 use std::collections::BTreeMap;
@@ -13,6 +14,7 @@ use anyhow::{Context, Result, ensure};
 use dhcproto::v4::MessageType;
 use muster_chaos::clients::dhcp::{Client, Port};
 use muster_chaos::lab::cluster::Cluster;
+use muster_chaos::lab::dns_server;
 use muster_chaos::lab::service_address::{self, ADDRESS};
 use muster_chaos::lab::{Host, wait_until};
 
@@ -24,7 +26,7 @@ cases! {
     dnsmasq: move_in_and_back(&DNSMASQ);
 }
 
-/// A server. `LEASES` and `CONFIG` stand for its files, and `LAST` for the end of its pool.
+/// A server. `LEASES` and `CONFIG` stand for its files, `SECRET` for its key, and `LAST` for the end of its pool.
 struct Kind {
     format: &'static str,
     command: &'static str,
@@ -68,6 +70,7 @@ const OFF: &str = "mode: \"off\" # ";
 const ON: &str = "mode: ";
 
 const LEASES: &str = "old.leases";
+const KEA_DDNS_CONFIG: &str = "kea-dhcp-ddns.conf";
 
 /// An old server that runs, at the address that Muster will take.
 struct Running<'a> {
@@ -81,6 +84,7 @@ impl<'a> Running<'a> {
         let file = |name| host.lab().dir().join(name);
         let filled = |text: &str| {
             text.replace("LAST", &format!("10.77.0.{}", 99 + site.pool))
+                .replace("SECRET", dns_server::SECRET)
                 .replace("LEASES", &site.path(LEASES))
                 .replace("CONFIG", &site.path("old.conf"))
         };
@@ -186,6 +190,11 @@ impl<'a> Site<'a> {
         fs::write(self.path(LEASES), "")?;
         let old = Running::start(self)?;
         let (format, config, out) = (self.kind.format, self.path("old.conf"), self.path("site"));
+        let second_config = self.path(KEA_DDNS_CONFIG);
+        let config = match fs::exists(&second_config)? {
+            true => format!("{config} {second_config}"),
+            false => config,
+        };
         self.run(&format!(
             "import {format} {config} --out {out} --server {ADDRESS}/24 --offline"
         ))?;
@@ -196,7 +205,12 @@ impl<'a> Site<'a> {
     fn switch(&self, from: &str, to: &str) -> Result<()> {
         let file = self.path("site/subnets.yaml");
         fs::write(&file, fs::read_to_string(&file)?.replace(from, to))?;
-        self.run(&format!("apply -f {}", self.path("site")))?;
+        let mut line = format!("apply -f {}", self.path("site"));
+        let secrets = self.path("site.secrets.yaml");
+        if fs::exists(&secrets)? {
+            line += &format!(" --secrets {secrets}");
+        }
+        self.run(&line)?;
         self.cluster.wait_settled(TIMEOUT)
     }
 
@@ -218,6 +232,10 @@ impl<'a> Site<'a> {
 
     fn give_back(&self) -> Result<Running<'_>> {
         self.switch(ON, OFF)?;
+        self.start_old_server()
+    }
+
+    fn start_old_server(&self) -> Result<Running<'_>> {
         self.cluster
             .apply("{kind: settings, name: cluster, service_addresses: []}")?;
         wait_until("the nodes to give up the address", TIMEOUT, || {

@@ -2,11 +2,11 @@
 
 #![allow(clippy::unwrap_used)]
 
-use muster_model::HIDDEN;
+use muster_model::{HIDDEN, Object};
 use serde_json::{Value, json};
 
 use crate::output::documents::Documents;
-use crate::{Options, Source};
+use crate::{Imported, Options, Source};
 
 const SECRET: &str = "c2VjcmV0/+IG9mIHRoZSB0ZXN0IQAA==";
 
@@ -35,8 +35,7 @@ const KEA_DDNS: &str = r#"{"DhcpDdns": {
     "forward-ddns": {"ddns-domains": [{"name": "example.org.", "key-name": "dhcp-key",
         "dns-servers": [{"ip-address": "192.0.2.53"}, {"ip-address": "192.0.2.54", "port": 53}]}]}}}"#;
 
-/// The zones of an import, the entries of its secrets, and its report.
-fn import(source: Source, files: &[&str]) -> (Vec<Value>, Vec<Value>, String) {
+fn imported(source: Source, files: &[&str]) -> Imported {
     let dir = tempfile::tempdir().unwrap();
     for (at, text) in files.iter().enumerate() {
         let path = dir.path().join(format!("{at}.conf"));
@@ -47,7 +46,12 @@ fn import(source: Source, files: &[&str]) -> (Vec<Value>, Vec<Value>, String) {
         server: vec!["10.0.0.2/24".parse().unwrap()],
         ..Options::new(source, vec![dir.path().to_owned()])
     };
-    let imported = crate::import(&options).unwrap();
+    crate::import(&options).unwrap()
+}
+
+/// The zones of an import, the entries of its secrets, and its report.
+fn import(source: Source, files: &[&str]) -> (Vec<Value>, Vec<Value>, String) {
+    let imported = imported(source, files);
     let report = imported.report();
     assert!(!report.contains(&SECRET[..8]), "{report}");
     let documents = Documents::of(&imported.objects, &imported.secure);
@@ -184,4 +188,41 @@ fn a_server_that_sends_no_updates_gives_no_zone() {
             .0
             .is_empty()
     );
+}
+
+#[test]
+fn the_names_that_hosts_have_in_dns_are_kept_or_reported() {
+    let hosts = r#"allow client-updates;
+        host a { hardware ethernet 02:00:00:00:00:01; fixed-address 10.0.0.21; ddns-hostname "printer"; }
+        group { host b { hardware ethernet 02:00:00:00:00:02; fixed-address 10.0.0.22; ddns-hostname = "plotter"; option host-name "hp"; } }
+        host c { hardware ethernet 02:00:00:00:00:03; ddns-hostname "camera"; }"#;
+    let dhcpd = format!("{DHCPD}{hosts}");
+    let reservations = imported(Source::Isc, &[&dhcpd]).objects.into_iter();
+    let names = reservations.filter_map(|object| match object {
+        Object::Reservation(reservation) => Some((reservation.name?, reservation.options.len())),
+        _ => None,
+    });
+    assert_eq!(
+        Vec::from_iter(names),
+        [("printer".to_owned(), 0), ("plotter".to_owned(), 1)]
+    );
+    let (.., report) = import(Source::Isc, &[&dhcpd]);
+    assert!(
+        report.contains("registers the names of all clients itself")
+            && !report.contains("misspelled"),
+        "{report}"
+    );
+
+    let camera =
+        r#""reservations": [{"hw-address": "02:00:00:00:00:03", "hostname": "camera"}], "pools""#;
+    let (.., of_kea) = import(
+        Source::Kea,
+        &[&KEA.replacen(r#""pools""#, camera, 1), KEA_DDNS],
+    );
+    for report in [report, of_kea] {
+        assert!(
+            report.contains("`camera") && report.contains("the name that its client sends"),
+            "{report}"
+        );
+    }
 }

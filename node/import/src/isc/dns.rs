@@ -3,11 +3,13 @@
 use std::collections::BTreeMap;
 use std::net::{IpAddr, SocketAddr};
 
+use muster_model::is_host_name;
+
 use super::definitions;
 use super::syntax::Statement;
 use crate::Import;
 use crate::dhcp::values::Item;
-use crate::dns_updates::{DNS_PORT, Sender, Target, TsigKey, domain};
+use crate::dns_updates::{DNS_PORT, HostDeclaration, Sender, Target, TsigKey, domain};
 use crate::report::Kind;
 
 /// The statements of a `zone` that name servers, in the order in which they are tried.
@@ -36,7 +38,24 @@ pub fn take(statements: &mut Vec<Statement>, import: &mut Import<'_>) {
         statement.visit(&mut |inner| keys.extend(key(inner).map(|key| (domain(&key.name), key))));
     }
     let mut reader = DnsReader { import, keys };
+    reader.take_host_names(statements);
     reader.block(statements, Scope::default());
+}
+
+/// What tells a `host` from all others.
+pub fn declaration_of(host: &Statement) -> HostDeclaration {
+    (host.place.file.to_string(), host.place.line, host.text(1))
+}
+
+/// The name in a `ddns-hostname` that is no expression.
+fn fixed_host_name(statement: &Statement) -> Option<String> {
+    let name = match statement.words()[..] {
+        ["ddns-hostname", _] => statement.text(1),
+        ["ddns-hostname", "=", "\""] => statement.text(2),
+        _ => return None,
+    };
+    // Of a name with dots, a reservation would keep only the first label.
+    (is_host_name(&name) && !name.contains('.')).then_some(name)
 }
 
 fn key(statement: &Statement) -> Option<TsigKey> {
@@ -65,6 +84,30 @@ struct DnsReader<'a, 'b> {
 }
 
 impl DnsReader<'_, '_> {
+    fn take_host_names(&mut self, statements: &mut [Statement]) {
+        for statement in statements {
+            let host = (statement.first() == "host").then(|| declaration_of(statement));
+            let Some(inner) = &mut statement.block else {
+                continue;
+            };
+            let Some(host) = host else {
+                self.take_host_names(inner);
+                continue;
+            };
+            inner.retain(|setting| {
+                let Some(name) = fixed_host_name(setting) else {
+                    return true;
+                };
+                setting.mark_all(&mut self.import.report);
+                self.import
+                    .dns_updates
+                    .host_names
+                    .insert(host.clone(), name);
+                false
+            });
+        }
+    }
+
     /// Returns what holds in the block, wherever in it that is said.
     fn block(&mut self, statements: &mut Vec<Statement>, mut scope: Scope) -> Scope {
         statements.retain(|statement| {

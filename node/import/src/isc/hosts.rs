@@ -6,7 +6,7 @@ use std::net::Ipv4Addr;
 use muster_model::{Octets, Reservation, TextOctets};
 
 use super::syntax::Statement;
-use super::{Reader, conditions};
+use super::{Reader, conditions, dns};
 use crate::dhcp::Host;
 use crate::report::{Field, Kind};
 use crate::site;
@@ -41,8 +41,10 @@ impl Reader<'_, '_> {
                 "Without an address and without a MAC, this host does not make its client known.";
             self.differs(statement, &[Field::Answer, Field::Address], text);
         }
+        let dns_names = &self.import.dns_updates.host_names;
         Some(Host {
             owner,
+            dns_name: dns_names.get(&dns::declaration_of(statement)).cloned(),
             addresses,
             place: statement.place.clone(),
             ..Host::default()

@@ -38,6 +38,7 @@ fn has_no_effect(words: &[&str]) -> bool {
         | ["ddns-updates", "off" | "false"]
         | ["deny" | "ignore", "bootp" | "client-updates" | "duplicates"]
         | [_, "=", "none"] => true,
+        ["update-conflict-detection", "off" | "false"] => false,
         // A variable of the site. What reads it is reported. The names of dhcpd's own have a hyphen.
         [name, "=", ..] if !name.contains('-') => true,
         [first, ..] => NO_EFFECT.split_whitespace().any(|word| word == first),
@@ -51,6 +52,14 @@ fn loss(words: &[&str]) -> (Option<Field>, &'static str) {
         [first, ..] if first.starts_with("ddns-") || ABOUT_DNS.contains(&first) => (
             None,
             "This is not carried over. A zone with `update_servers` publishes all hosts of its subnets, under the names that they have in Muster.",
+        ),
+        ["update-conflict-detection", ..] => (
+            None,
+            "Of clients with the same name, Muster gives it to the one that has had it longest, and it overwrites no record of others.",
+        ),
+        ["allow", "client-updates"] => (
+            None,
+            "Muster registers the names of all clients itself, also of those that want to do that themselves, and tells them so.",
         ),
         ["allow", "bootp"] => (
             Some(Field::Answer),

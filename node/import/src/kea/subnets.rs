@@ -38,6 +38,9 @@ pub fn write(
                     .push(with_address(reserved, &network.ranges));
             } else {
                 report_roaming(&reserved, has_several, classes, &mut import.report);
+                import
+                    .dns_updates
+                    .report_lost_name(&reserved.host, &mut import.report);
             }
         }
     }

@@ -194,8 +194,32 @@ impl Block<'_> {
             let line = statement.line;
             set_field(&mut lease, &statement.tokens).map_err(|problem| Fault { line, problem })?;
         }
+        let sent = lease.hostname.as_deref().map(first_label);
+        let published = self.published_label();
+        if published
+            .as_ref()
+            .is_some_and(|own| sent.is_none_or(|sent| !sent.eq_ignore_ascii_case(own)))
+        {
+            lease.hostname = published;
+        }
         Ok(lease)
     }
+
+    /// The first label of the name that dhcpd has published. It can come from option 81, or from an expression.
+    fn published_label(&self) -> Option<String> {
+        self.statements
+            .iter()
+            .find_map(|statement| match statement.tokens[..] {
+                [Word("set"), Word("ddns-fwd-name"), Word("="), Text(name)] => {
+                    Some(first_label(&String::from_utf8(unescaped(name)).ok()?).to_owned())
+                }
+                _ => None,
+            })
+    }
+}
+
+fn first_label(name: &str) -> &str {
+    name.split('.').next().unwrap_or(name)
 }
 
 /// Takes what one statement says about a lease. Most say nothing that Muster keeps.

@@ -238,3 +238,21 @@ proptest! {
         }
     }
 }
+
+#[test]
+fn a_lease_has_the_name_that_dhcpd_has_published() {
+    for (published, name) in [
+        ("Printer.lab.example", "printer"),
+        ("ubu.lab.example.", "ubu"),
+    ] {
+        let file = ISC.replace(
+            "on expiry",
+            &format!("set ddns-fwd-name = \"{published}\"; on expiry"),
+        );
+        let contents = read_files(&[("dhcpd.leases", file.as_bytes())], &["dhcpd.leases"]).unwrap();
+        assert_eq!(
+            contents.leases[&printer().address].hostname.as_deref(),
+            Some(name)
+        );
+    }
+}

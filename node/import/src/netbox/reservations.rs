@@ -41,9 +41,15 @@ pub fn of(
             last,
             served: BTreeSet::new(),
         };
+        let first = wanted.len();
         for (nic, address) in assigned {
             wanted.push((host, address, reserver.reserve(nic, address)));
         }
+        let own = wanted.iter_mut().skip(first);
+        mark_primary(
+            host,
+            own.filter_map(|(_, address, made)| Some((*address, made.as_mut().ok()?))),
+        );
     }
     wanted.sort_by_cached_key(|(_, address, reservation)| {
         let mut macs = reservation.iter().flat_map(Reservation::macs);
@@ -69,6 +75,22 @@ pub fn of(
         }
     }
     reservations
+}
+
+/// Of several reservations of a machine, the one with its name is its primary address.
+fn mark_primary<'a>(
+    host: &Host<'_>,
+    reservations: impl Iterator<Item = (&'a Address, &'a mut Reservation)>,
+) {
+    let unnamed = Vec::from_iter(reservations.filter(|(_, made)| made.name.is_none()));
+    if host.macs.is_empty() || unnamed.len() < 2 || !is_host_name(&host.name) {
+        return;
+    }
+    for (address, reservation) in unnamed {
+        if host.device.primary_ip4 == Some(Link { id: address.id }) {
+            reservation.name = Some(host.name.clone());
+        }
+    }
 }
 
 /// Why DHCP does not hand out an address, although it is reserved.

@@ -117,6 +117,7 @@ impl Cluster {
                 if_match: None,
                 remember: None,
                 overridden: Vec::new(),
+                tenant_network: false,
                 command,
             }],
         };

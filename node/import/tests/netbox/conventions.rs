@@ -425,3 +425,19 @@ fn dhcp_addresses_in_a_range_that_is_not_imported_are_no_pool() {
         }
     }
 }
+
+#[test]
+fn the_primary_address_is_not_the_lowest() {
+    let mut netbox = NetBox::new();
+    let device = netbox.device("db1", json!({"primary_ip4": {"id": 2}}));
+    for number in [4, 5] {
+        netbox.prefix(&format!("10.208.{number}.0/24"), json!({}));
+        let port = netbox.interface(device, Some(mac(number)), json!({}));
+        netbox.address(&format!("10.208.{number}.21/24"), Some(port), json!({}));
+    }
+    let mut cluster = Cluster::new(&[]);
+    cluster.sync(&netbox.import()).unwrap();
+    let state = &cluster.state;
+    let primary = state.address_of_machine(state.machine("db1").unwrap(), state.time());
+    assert_eq!(primary, Some([10, 208, 5, 21].into()));
+}

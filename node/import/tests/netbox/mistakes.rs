@@ -31,7 +31,7 @@ fn a_server_with_a_bond_a_vlan_and_a_bmc() {
     let imported = netbox.import();
     assert_eq!(macs_by_name(&imported), ["db1.example.org 1+2"]);
     let expected = [
-        "10.1.0.5 1+2 -",
+        "10.1.0.5 1+2 db1.example.org",
         "10.2.0.5 1+2 -",
         "10.9.0.5 9 db1-bmc.example.org",
     ];

@@ -20,6 +20,7 @@ pub fn findings(status: &ZoneStatus) -> Vec<Finding> {
     findings.extend(status.conflicts.iter().take(MANY).map(conflict));
     let refusals = status.refused.iter().take(MANY);
     findings.extend(refusals.map(|names| refused(&status.server, names)));
+    findings.extend(status.unknown.iter().take(MANY).map(unknown));
     findings.extend(status.without_zone.iter().take(MANY).map(without_zone));
     let untransferred = status.without_transfer.iter().take(MANY);
     findings.extend(untransferred.map(|apex| without_transfer(apex)));
@@ -85,12 +86,30 @@ fn conflict(names: &Unpublished) -> Finding {
             listed(names)
         ),
         "Muster leaves those alone, so the site's DNS server answers differently from the nodes",
-        "delete the records on the server if they are outdated, with their DHCID records and `_muster` markers; or rename the hosts",
+        "if dhcpd or Kea has made them, run `muster zones adopt ZONE --dry-run`; if they are outdated, delete them on the server, with their DHCID records and `_muster` markers; or rename the hosts",
+    )
+}
+
+fn unknown(names: &Unpublished) -> Finding {
+    found(
+        Severity::Note,
+        CHECK,
+        format!(
+            "{} has names of another DHCP server that Muster does not know: {}",
+            names.domain,
+            listed(names)
+        ),
+        "they stay as they are, also when their addresses go to other clients",
+        "Muster adopts each when its client next asks with that name, or a reservation gets it; delete the others on the server",
     )
 }
 
 fn refused(server: &str, names: &Unpublished) -> Finding {
     let code = names.code.as_deref().unwrap_or_default();
+    let mut next = "read the server's log; the key must be allowed to change A, AAAA, PTR, TXT and DHCID records in that zone".to_owned();
+    if names.examples.iter().any(|name| name.contains('_')) {
+        next.push_str("; BIND also refuses a name with an underscore, so rename that host, or set `check-names warn;`");
+    }
     found(
         Severity::Warning,
         CHECK,
@@ -100,7 +119,7 @@ fn refused(server: &str, names: &Unpublished) -> Finding {
             listed(names)
         ),
         "their records are missing or outdated",
-        "read the server's log; the key must be allowed to change A, AAAA, PTR and TXT records in that zone",
+        &next,
     )
 }
 
@@ -109,7 +128,7 @@ fn without_zone(names: &Unpublished) -> Finding {
     let (severity, next) = match names.is_reverse {
         true => (
             Severity::Note,
-            "create the reverse zone on the server, or set `publish: forward`",
+            "create the reverse zone on the server and allow the key there, or set `publish: forward`",
         ),
         false => (
             Severity::Error,
@@ -131,7 +150,7 @@ fn without_transfer(apex: &str) -> Finding {
         CHECK,
         format!("the DNS server does not transfer {apex} to Muster"),
         "updates work, but the records of names that ended during a pause or before a change of the leader stay, also after `publish: withdraw`",
-        "allow the key to transfer the zone; in BIND: `allow-transfer { key NAME; };`",
+        "allow the key to transfer the zone: `allow-transfer` in BIND, `action: transfer` in Knot, `TSIG-ALLOW-AXFR` in PowerDNS",
     )
 }
 

@@ -201,6 +201,7 @@ pub async fn propose_as(cluster: &Cluster, actor: &str, command: Command) -> Out
         origin: None,
         if_match: None,
         overridden: Vec::new(),
+        tenant_network: false,
         remember: None,
         command,
     };

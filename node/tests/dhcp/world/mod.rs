@@ -76,6 +76,7 @@ fn proposal(command: Command) -> Proposal {
         origin: None,
         if_match: None,
         overridden: Vec::new(),
+        tenant_network: false,
         remember: None,
         command,
     }

@@ -68,6 +68,10 @@ pub struct Zone {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(extend("examples" = ["forward"]), transform = kept_by_put)]
     pub publish: Option<PublishMode>,
+    /// Whether Muster takes over the names that dhcpd or Kea has made on those servers, if it knows them too.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[schemars(extend("examples" = [true]), transform = kept_by_put)]
+    pub adopt_names: bool,
     /// The name of the TSIG key that signs the updates.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(extend("examples" = ["muster"]), transform = kept_by_put)]

@@ -32,6 +32,17 @@ pub enum PublishMode {
     Paused,
     /// All records that Muster has made are removed.
     Withdraw,
+    /// The names of DHCP clients stay, and become those of ISC dhcpd. No new name is published.
+    HandBackIsc,
+    /// The same for Kea.
+    HandBackKea,
+}
+
+impl PublishMode {
+    /// Whether the names of DHCP clients go back to another DHCP server.
+    pub fn hands_back(self) -> bool {
+        matches!(self, Self::HandBackIsc | Self::HandBackKea)
+    }
 }
 
 /// The algorithm of a TSIG key (RFC 8945 §6).
@@ -51,9 +62,10 @@ pub enum TsigAlgorithm {
 
 impl Zone {
     /// The fields that decide where the nodes connect and what they sign. Only administrators change them.
-    pub(crate) const PUBLISHING_FIELDS: [&str; 5] = [
+    pub(crate) const PUBLISHING_FIELDS: [&str; 6] = [
         "update_servers",
         "publish",
+        "adopt_names",
         "tsig_key",
         "tsig_algorithm",
         "tsig_secret",

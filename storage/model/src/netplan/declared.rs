@@ -6,8 +6,8 @@ use std::net::IpAddr;
 use ipnet::IpNet;
 use serde_json::Value;
 
-use super::{KINDS, prefixes, read};
-use crate::{CompactMap, Mac};
+use super::{KINDS, NetworkOmission, prefixes, read};
+use crate::{CompactMap, Mac, Machine};
 
 /// Settings with more values than this are not read, because `State::apply` reads them and some steps take quadratic
 /// time. A hypervisor with 200 VLANs and their bridges has about 2,500.
@@ -16,6 +16,9 @@ const VALUES_MAX: usize = 4096;
 /// The most NICs and static addresses of settings that are read. Each packet and each query of the machine looks at them.
 const NICS_MAX: usize = 128;
 const ADDRESSES_MAX: usize = 256;
+
+/// The most omissions that are kept of one value.
+const OMISSIONS_MAX: usize = 8;
 
 /// How many interfaces can stand on a NIC: a bond, a VLAN, a bridge and another VLAN.
 const LAYERS_MAX: usize = 4;
@@ -59,6 +62,8 @@ pub struct DeclaredInterface {
 pub struct DeclaredNetwork {
     /// By their names.
     pub interfaces: CompactMap<DeclaredInterface>,
+    /// What the value has beside them.
+    pub omissions: Vec<NetworkOmission>,
 }
 
 impl DeclaredNetwork {
@@ -66,7 +71,7 @@ impl DeclaredNetwork {
     pub fn of(written: &Value) -> Self {
         let mut interfaces = BTreeMap::new();
         if count_values(written) > VALUES_MAX {
-            return Self::default();
+            return Self::too_large("values", VALUES_MAX);
         }
         let settings = read(written);
         let kinds = [
@@ -80,30 +85,60 @@ impl DeclaredNetwork {
                 interfaces.insert(name.clone(), DeclaredInterface::of(kind, fields));
             }
         }
-        Self::tidy_members(&mut interfaces);
         let network = Self {
+            omissions: Self::tidy_members(&mut interfaces),
             interfaces: interfaces.into(),
         };
         let nics = network.interfaces.values();
         let nics = nics.filter(|interface| interface.kind == InterfaceKind::Nic);
-        let is_too_large = nics.count() > NICS_MAX || network.addresses().count() > ADDRESSES_MAX;
-        if is_too_large {
-            Self::default()
+        if nics.count() > NICS_MAX {
+            Self::too_large("NICs", NICS_MAX)
+        } else if network.addresses().count() > ADDRESSES_MAX {
+            Self::too_large("addresses", ADDRESSES_MAX)
         } else {
             network
         }
     }
 
-    /// Leaves out the members that do not exist, and gives a port to only one bond or bridge. No OS takes others.
-    fn tidy_members(interfaces: &mut BTreeMap<String, DeclaredInterface>) {
-        let names: BTreeSet<String> = interfaces.keys().cloned().collect();
-        let mut ports = BTreeSet::new();
-        for interface in interfaces.values_mut() {
-            let is_vlan = interface.kind == InterfaceKind::Vlan;
-            interface
-                .members
-                .retain(|name| names.contains(name) && (is_vlan || ports.insert(name.clone())));
+    fn too_large(what: &'static str, limit: usize) -> Self {
+        Self {
+            omissions: vec![NetworkOmission::TooLarge { what, limit }],
+            ..Self::default()
         }
+    }
+
+    /// Leaves out the members that do not exist, and gives a port to only one bond or bridge. No OS takes others.
+    fn tidy_members(interfaces: &mut BTreeMap<String, DeclaredInterface>) -> Vec<NetworkOmission> {
+        let names: BTreeSet<String> = interfaces.keys().cloned().collect();
+        let (mut ports, mut omissions) = (BTreeSet::new(), Vec::new());
+        for (name, declared) in interfaces {
+            let is_vlan = declared.kind == InterfaceKind::Vlan;
+            let is_left_out = |member: &mut String| {
+                !names.contains(member) || !is_vlan && !ports.insert(member.clone())
+            };
+            for member in declared.members.extract_if(.., is_left_out) {
+                let interface = name.clone();
+                omissions.push(match names.contains(&member) {
+                    true => NetworkOmission::SharedMember { interface, member },
+                    false => NetworkOmission::UnknownMember { interface, member },
+                });
+            }
+        }
+        omissions.truncate(OMISSIONS_MAX);
+        omissions.shrink_to_fit();
+        omissions
+    }
+
+    /// Its omissions, and those that it has on this machine.
+    pub fn omissions_on(&self, machine: &Machine) -> Vec<NetworkOmission> {
+        let foreign_macs = self.interfaces.iter().filter_map(|(name, interface)| {
+            let mac = interface.assigned_mac.filter(|_| interface.uses_dhcp)?;
+            (!machine.macs.contains(&mac)).then(|| NetworkOmission::ForeignMac {
+                interface: name.clone(),
+                mac,
+            })
+        });
+        self.omissions.iter().cloned().chain(foreign_macs).collect()
     }
 
     /// All static addresses.

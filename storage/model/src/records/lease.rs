@@ -80,6 +80,9 @@ pub struct Lease {
     /// When the client last came back to this address from another one. Since schema 6.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub came_back_at: Option<Box<Timestamp>>,
+    /// Whether the client is a member of a bond, and no other member can still have the address. Since schema 9.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub sole_member: bool,
 }
 
 // With its record, a lease then fits one of the allocator's blocks of 224 bytes. The next size is 256.

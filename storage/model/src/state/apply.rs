@@ -43,6 +43,7 @@ impl State {
                     at: self.meta.time,
                     actor: &proposal.actor,
                     origin: proposal.origin.as_deref(),
+                    tenant_network: proposal.tenant_network,
                 };
                 self.undo.clear();
                 self.changes.clear();

@@ -14,7 +14,7 @@ use std::net::IpAddr;
 
 use ipnet::IpNet;
 
-use crate::netplan::{DeclaredInterface, DeclaredNetwork, InterfaceKind};
+use crate::netplan::{DeclaredInterface, DeclaredNetwork, InterfaceKind, NetworkOmission};
 use crate::state::table::State;
 use crate::{Feature, Mac, Machine, Timestamp};
 
@@ -231,6 +231,12 @@ impl State {
                 bond.members.iter().find(is_unknown)?.as_str(),
             ))
         })
+    }
+
+    /// All that does not count of a machine's param `network`.
+    pub fn network_omissions(&self, machine: &Machine) -> Vec<NetworkOmission> {
+        let network = self.network_of(machine);
+        network.map_or_else(Vec::new, |(_, network)| network.omissions_on(machine))
     }
 
     /// The MACs by which the param `network` of a machine matches NICs that were removed from the site.

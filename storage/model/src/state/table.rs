@@ -243,6 +243,8 @@ pub(super) struct Context<'a> {
     pub at: Timestamp,
     pub actor: &'a Actor,
     pub origin: Option<&'a Origin>,
+    /// See [`Proposal::tenant_network`](crate::Proposal::tenant_network).
+    pub tenant_network: bool,
 }
 
 impl State {

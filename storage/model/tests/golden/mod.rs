@@ -70,6 +70,7 @@ fn entries() -> Vec<(&'static str, Entry)> {
                 origin: None,
                 if_match: None,
                 overridden: Vec::new(),
+                tenant_network: false,
                 remember: remember(name),
                 command,
             };
@@ -142,6 +143,7 @@ fn what_schema_2_has_more_has_frozen_entries() {
             origin: None,
             if_match: None,
             overridden: Vec::new(),
+            tenant_network: false,
             remember: None,
             command,
         };

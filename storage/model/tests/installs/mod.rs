@@ -80,6 +80,7 @@ impl World {
             origin: None,
             if_match: None,
             overridden: Vec::new(),
+            tenant_network: false,
             remember: None,
             command,
         });

@@ -72,6 +72,7 @@ fn run(cases: Vec<Case>, mut show: impl FnMut(usize, &Entry, String)) -> State {
             origin: from_value(origin).unwrap(),
             if_match: case.if_match.map(Revision),
             overridden: from_value(case.overridden.into()).unwrap(),
+            tenant_network: false,
             remember: None,
             command: command.unwrap_or_else(|why| panic!("entry {number}: {why}")),
         }];

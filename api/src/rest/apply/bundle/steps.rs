@@ -103,6 +103,7 @@ pub fn try_out(
             origin: None,
             if_match: None,
             overridden: risks.iter().map(|risk| risk.machine).collect(),
+            tenant_network: false,
             remember: None,
             command,
         };

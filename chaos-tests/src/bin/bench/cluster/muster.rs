@@ -340,6 +340,7 @@ impl Caller for Proposer {
             origin: None,
             if_match: None,
             overridden: Vec::new(),
+            tenant_network: false,
             remember: None,
             command: Write::Put {
                 object: Object::Profile(profile),

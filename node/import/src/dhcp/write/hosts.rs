@@ -108,7 +108,10 @@ impl Reserved {
                 cases::fixed(of_key).is_none_or(|value| !network.gives_anyway(*key, value))
             });
         }
-        let name = take_name(host, &mut cases, report);
+        let name = match &host.dns_name {
+            Some(name) => Some(take_dns_name(name, host, &mut cases, report)),
+            None => take_name(host, &mut cases, report),
+        };
         Self {
             reservation: Reservation {
                 address,
@@ -209,6 +212,22 @@ fn add_for_cards(all: &mut Cases, added: &Cases, reservation: &Reservation) {
             );
         }
     }
+}
+
+/// The name of a reservation is also sent as its host name, unless an option of the reservation overrides it.
+fn take_dns_name(name: &str, host: &Host, cases: &mut Cases, report: &mut Report) -> String {
+    match cases.get(&NAME).and_then(|of_key| cases::fixed(of_key)) {
+        Some(sent) if sent.as_slice() == name.as_bytes() => drop(cases.remove(&NAME)),
+        Some(_) => {}
+        None => report.note(
+            Kind::Differs,
+            &[NAME.field()],
+            &host.place.at(host.place.line),
+            &host.statement(),
+            "Its `ddns-hostname` is the name of its reservation, so its client is also sent that as its host name.",
+        ),
+    }
+    name.to_owned()
 }
 
 /// The name of a reservation: the option that the host is sent, or else its own name.

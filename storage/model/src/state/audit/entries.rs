@@ -11,6 +11,7 @@ use crate::command::KeyCommand;
 use crate::command::{DiscoveryCommand, JobCommand, PowerCommand, PutMode};
 use crate::event::{Action, Subject};
 use crate::journal::{Act, Body, Ending, LeasePeriod, Proof, Stream};
+use crate::state::NetworkSource;
 use crate::state::row::{Row, RowKey};
 use crate::state::table::{Context, State};
 use crate::{
@@ -93,6 +94,11 @@ impl State {
                 before.entry(key).or_insert(row.as_ref());
             }
         }
+        let unmarked = before.values().filter_map(|row| match row {
+            Some(Row::TenantNetwork(source)) => Some(source.clone()),
+            _ => None,
+        });
+        let unmarked = BTreeSet::from_iter(unmarked);
         let of_command = self.act_of_command(context, command);
         let of_changes = self.acts_of_changes(context, &before, of_command.as_ref());
         let mut acts = Vec::from_iter(of_command);
@@ -108,9 +114,22 @@ impl State {
             }
         }
         acts.extend(of_changes);
+        self.note_tenant_networks(&mut acts, &unmarked);
         self.append_acts(context, command, acts);
         for tenure in tenures {
             self.append_entry(context, Stream::Leases, Body::LeasePeriod(tenure));
+        }
+    }
+
+    /// A revert or an undelete reads this, so that the addresses stay a tenant's.
+    fn note_tenant_networks(&self, acts: &mut [Act], unmarked: &BTreeSet<NetworkSource>) {
+        if !self.supports(Feature::RestoredTenantNetworks) {
+            return;
+        }
+        for act in acts {
+            if let Some(Subject::Object(object)) = act.subject.as_deref() {
+                act.tenant_network = self.has_tenant_network(object, unmarked);
+            }
         }
     }
 

@@ -112,7 +112,10 @@ impl State {
             xid: bind.sent.map(|it| it.xid),
             named_at: None,
             came_back_at: None,
+            sole_member: false,
         };
+        lease.sole_member =
+            self.is_sole_member(&lease, old.as_ref().map(|record| &record.object), at);
         if self.supports(Feature::LeaseNames) {
             lease.named_at = self.named_at(&lease, running, at).map(Box::new);
             let came_back_at = running.and_then(|running| self.came_back_at(running, client, at));
@@ -172,11 +175,7 @@ impl State {
             });
         }
         // If the OS has not made the bond, another member may still use the address.
-        if record
-            .object
-            .mac
-            .is_some_and(|mac| !self.bond_partners(mac).is_empty())
-        {
+        if !record.object.sole_member && self.is_of_bond(&record.object) {
             return Ok(Effect::Ended(0));
         }
         self.give_back(context, address);
@@ -283,6 +282,7 @@ impl State {
             xid: None,
             named_at: None,
             came_back_at: None,
+            sole_member: false,
         };
         let created_at = old.as_ref().map_or(at, |record| record.created_at);
         self.write_lease(context, lease, created_at, Action::Updated);

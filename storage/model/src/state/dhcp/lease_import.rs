@@ -6,8 +6,10 @@
 use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
 
+use crate::Feature;
 use crate::command::{DhcpClient, Effect, OldLease, Traits};
 use crate::event::Action;
+use crate::state::dns::host_names::{first_label, label_of};
 use crate::state::table::{Context, State};
 use crate::{ClientKey, Lease, LeaseRule, LeaseState, NodeId, Subnet, SubnetMode, Timestamp};
 
@@ -22,7 +24,7 @@ const LEASES_OF_CLIENT_MAX: usize = 1000;
 pub enum Adoption {
     /// It is written. The address was free.
     New,
-    /// It replaces what an earlier import has written.
+    /// It replaces what an earlier import has written, or brings the name that the client has sent the old server since.
     Changed,
     /// This cluster has given the address to the same client, and now holds it until the later end.
     Extended,
@@ -66,6 +68,12 @@ struct Candidate<'a> {
     client: DhcpClient,
     key: ClientKey,
     subnet: &'a Subnet,
+}
+
+fn hostname_of(old: &OldLease) -> Option<Box<str>> {
+    let letters = old.hostname.iter().flat_map(|name| name.chars());
+    let name = String::from_iter(letters.filter(|it| !it.is_control()).take(OPTION_MAX));
+    (!name.is_empty()).then(|| name.into())
 }
 
 impl State {
@@ -133,6 +141,15 @@ impl State {
                     Action::Updated,
                 )];
             }
+            (Adoption::Changed, Some(held)) if held.rule != LeaseRule::Imported => {
+                let lease = Lease {
+                    held_until,
+                    hostname: hostname_of(old),
+                    named_at: Some(Box::new(now)),
+                    ..held.clone()
+                };
+                return vec![(lease, Action::Updated)];
+            }
             (Adoption::New | Adoption::Changed, _) => {}
             _ => return Vec::new(),
         }
@@ -148,15 +165,13 @@ impl State {
                 Action::Updated,
             )
         });
-        let hostname = old.hostname.iter().flat_map(|it| it.chars());
-        let hostname = String::from_iter(hostname.filter(|it| !it.is_control()).take(OPTION_MAX));
         let lease = Lease {
             address: old.address,
             subnet: candidate.subnet.name.as_str().into(),
             client: candidate.key.clone(),
             mac: old.mac,
             client_id: candidate.client.client_id.clone().map(Box::new),
-            hostname: (!hostname.is_empty()).then(|| hostname.into()),
+            hostname: hostname_of(old),
             machine: old
                 .mac
                 .and_then(|mac| self.machine_with_mac(mac))
@@ -179,6 +194,7 @@ impl State {
             xid: None,
             named_at: None,
             came_back_at: None,
+            sole_member: false,
         };
         let action = match held.is_some_and(|it| it.client == lease.client) {
             true => Action::Updated,
@@ -229,6 +245,7 @@ impl State {
         let is_outdated = old.renewed_secs.is_some_and(|it| time(it) < held.bound_at);
         if held.rule != LeaseRule::Imported || held.state == LeaseState::Declined {
             return match is_same_client {
+                true if self.is_renamed(old) => Adoption::Changed,
                 true if until > held.held_until && !is_outdated => Adoption::Extended,
                 true => Adoption::Known,
                 false => Adoption::Taken,
@@ -240,6 +257,20 @@ impl State {
             true => Adoption::Known,
             false => Adoption::Changed,
         }
+    }
+
+    /// Whether a client of this cluster has gone back to the old server since, and has another name there.
+    fn is_renamed(&self, old: &OldLease) -> bool {
+        let Some((record, name)) = self.lease(old.address).zip(hostname_of(old)) else {
+            return false;
+        };
+        self.supports(Feature::ImportedRenames)
+            && record.object.state == LeaseState::Bound
+            && old
+                .renewed_secs
+                .is_some_and(|secs| time(secs) > record.updated_at)
+            && label_of(&record.object)
+                .is_none_or(|own| !own.eq_ignore_ascii_case(first_label(&name)))
     }
 
     /// The lease of an address that is not free.

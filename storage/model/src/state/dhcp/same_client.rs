@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use crate::command::DhcpClient;
 use crate::state::table::State;
-use crate::{ClientKey, Feature, Lease, Mac, Record, Reservation};
+use crate::{ClientKey, Feature, Lease, LeaseState, Mac, Record, Reservation, Timestamp};
 
 impl State {
     /// The leases of a client, also those that have ended, and then those of the other members of its bond.
@@ -26,6 +26,42 @@ impl State {
         match (key, &lease.client) {
             _ if lease.client == *key => true,
             (ClientKey::Mac(mac), ClientKey::Mac(other)) => self.are_bonded(*mac, *other),
+            _ => false,
+        }
+    }
+
+    pub(super) fn is_of_bond(&self, lease: &Lease) -> bool {
+        lease
+            .mac
+            .is_some_and(|mac| !self.bond_partners(mac).is_empty())
+    }
+
+    /// [`Lease::sole_member`] of a lease that is about to replace `old`.
+    ///
+    /// Each request of another member takes the lease over and sets `bound_at`. So after a whole lease time without that,
+    /// all that was promised to the others has ended.
+    pub(super) fn is_sole_member(
+        &self,
+        lease: &Lease,
+        old: Option<&Lease>,
+        now: Timestamp,
+    ) -> bool {
+        if !self.supports(Feature::BondReleases) || !self.is_of_bond(lease) {
+            return false;
+        }
+        let Some(old) = old.filter(|old| !old.free) else {
+            return true;
+        };
+        let has_outlasted_others = || {
+            let had_for = now.0.saturating_sub(old.bound_at.0);
+            had_for >= lease.expires_at.0.saturating_sub(now.0)
+                && old.held_until <= lease.expires_at
+        };
+        match old.state {
+            LeaseState::Bound if old.client == lease.client => {
+                old.sole_member || has_outlasted_others()
+            }
+            LeaseState::Released => old.sole_member,
             _ => false,
         }
     }

@@ -9,7 +9,7 @@ use crate::{Lease, LeaseState, Object, ObjectKind, is_host_name};
 #[derive(Clone, Debug, Default)]
 pub(in crate::state) struct HostNames {
     /// A name in lower case from right to left, and the kind and key of its object. A name with dots is also here by
-    /// its first part.
+    /// its first part, and one with underscores also by its spelling with hyphens.
     objects: BTreeSet<(String, ObjectKind, String)>,
     /// Bound leases, by a hash of the first part of their host name. There can be a million.
     leases: BTreeSet<(u32, Ipv4Addr)>,
@@ -21,8 +21,11 @@ impl HostNames {
             let Some((object, name)) = object.zip(object.and_then(name_of)) else {
                 continue;
             };
-            let entries =
-                [name, first_label(name)].map(|it| (reversed(it), object.kind(), object.key()));
+            let with_hyphens = name.contains('_').then(|| with_os_label(name));
+            let spellings = [name].into_iter().chain(with_hyphens.as_deref());
+            let entries = spellings
+                .flat_map(|spelling| [spelling, first_label(spelling)])
+                .map(|spelling| (reversed(spelling), object.kind(), object.key()));
             update(&mut self.objects, entries, comes);
         }
     }
@@ -72,6 +75,31 @@ pub(in crate::state) fn name_of(object: &Object) -> Option<&str> {
         Object::Machine(machine) => Some(machine.name.as_str()).filter(|it| is_host_name(it)),
         Object::Reservation(reservation) => reservation.name.as_deref(),
         _ => None,
+    }
+}
+
+/// The host name of the OS on a machine with this name: its first label in lower case, with a hyphen for each character
+/// that a host name cannot have.
+pub fn os_host_name(machine_name: &str) -> String {
+    const LABEL_MAX: usize = 63;
+    let letters = first_label(machine_name).chars().take(LABEL_MAX);
+    let label: String = letters
+        .map(|letter| match letter.is_ascii_alphanumeric() {
+            true => letter.to_ascii_lowercase(),
+            false => '-',
+        })
+        .collect();
+    match label.trim_matches('-') {
+        "" => "machine".to_owned(),
+        trimmed => trimmed.to_owned(),
+    }
+}
+
+/// A name whose first label is replaced by its [`os_host_name`].
+pub fn with_os_label(name: &str) -> String {
+    match name.split_once('.') {
+        Some((_, domain)) => format!("{}.{domain}", os_host_name(name)),
+        None => os_host_name(name),
     }
 }
 

@@ -1,14 +1,15 @@
-//! What a zone publishes to the site's own DNS server: the A, AAAA and PTR records with which the nodes would answer.
+//! What a zone publishes to the site's own DNS server: the A, AAAA and PTR records with which the nodes would answer,
+//! but of a machine's name only its primary addresses.
 //!
 //! The functions `dns_keys_*` say where to look after a change. They may name too much.
 
 use std::net::{IpAddr, Ipv4Addr};
 use std::sync::Arc;
 
-use super::host_names::{label_of, name_of};
-use super::zone_names::{NameOwner, NameSource};
+use super::host_names::{first_label, label_of, name_of, with_os_label};
+use super::zone_names::{NAMESAKES_MAX, NameOwner, NameSource};
 use crate::state::table::State;
-use crate::{Lease, PublishMode, RecordValue, Reservation, Timestamp, Zone};
+use crate::{ClientKey, Lease, Object, PublishMode, RecordValue, Reservation, Timestamp, Zone};
 
 /// The most leases of one client that are looked at after a change.
 const LEASES_OF_CLIENT_MAX: usize = 64;
@@ -22,12 +23,28 @@ pub enum DnsKey {
     Address(IpAddr),
 }
 
+/// The client that has an address, as another DHCP server would know it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct DnsClient {
+    /// Its client identifier if it sends one, or else its MAC.
+    pub key: ClientKey,
+    /// Its whole name.
+    pub name: String,
+    /// The first label of that name, as it was written.
+    pub label: Option<String>,
+}
+
 impl State {
     /// The records that a zone publishes for a name or an address, in order.
     pub fn published_records(&self, zone: &Zone, key: &DnsKey, now: Timestamp) -> Vec<RecordValue> {
         let mut records = match (key, zone.publish.unwrap_or_default()) {
             (_, PublishMode::Withdraw) | (DnsKey::Address(_), PublishMode::Forward) => Vec::new(),
-            (DnsKey::Name(name), _) => self.host_records(zone, name, now),
+            (DnsKey::Name(name), _) => {
+                let secondary = self.secondary_records(zone, name, now);
+                let mut records = self.host_records(zone, name, now);
+                records.retain(|record| !secondary.contains(record));
+                records
+            }
             (DnsKey::Address(address), _) => {
                 let name = self.published_name(zone, *address, now);
                 name.map(RecordValue::Ptr).into_iter().collect()
@@ -52,6 +69,68 @@ impl State {
         let mut records = records.or_else(of_client).unwrap_or_default();
         records.retain(|record| matches!(record, RecordValue::A(_) | RecordValue::Aaaa(_)));
         records
+    }
+
+    /// The records of the machines with this name, other than the first of each family. A node puts the best address
+    /// first, but other servers take turns, and would send clients to a storage network.
+    fn secondary_records(&self, zone: &Zone, name: &str, now: Timestamp) -> Vec<RecordValue> {
+        let hosts = Vec::from_iter(self.hosts_named(zone, name).take(NAMESAKES_MAX));
+        if hosts.is_empty() || self.is_fixed_or_of_node(zone, name) {
+            return Vec::new();
+        }
+        let mut secondary = Vec::new();
+        for machine in hosts
+            .iter()
+            .filter(|host| matches!(host, Object::Machine(_)))
+        {
+            let with_reservations = hosts
+                .iter()
+                .filter(|host| self.host_behind(host) == machine.key());
+            let all = [machine].into_iter().chain(with_reservations);
+            let mut addresses = all
+                .flat_map(|host| self.addresses_of(host, now))
+                .filter(|address| self.is_covered(zone, *address));
+            let primary = addresses.next();
+            let others = addresses.filter(|address| Some(*address) != primary);
+            secondary.extend(others.map(RecordValue::A));
+            let others6 = self.host_addresses6(zone, machine, now).into_iter().skip(1);
+            secondary.extend(others6.map(RecordValue::Aaaa));
+        }
+        secondary
+    }
+
+    /// Whether a machine or a reservation has this name.
+    pub fn has_host_named(&self, zone: &Zone, name: &str) -> bool {
+        self.hosts_named(zone, name).next().is_some()
+    }
+
+    /// The client that has leased an address, or else the one for which it is reserved. None if it has no name, or that
+    /// of a fixed record or a node.
+    pub fn dns_client_at(
+        &self,
+        zone: &Zone,
+        address: Ipv4Addr,
+        now: Timestamp,
+    ) -> Option<DnsClient> {
+        let own = self.name_by_site(address, now);
+        let own = own.or_else(|| label_of(self.live_lease(address, now)?))?;
+        let name = self.preferred_spelling(self.name_in(zone, own)?);
+        if self.is_fixed_or_of_node(zone, &name) {
+            return None;
+        }
+        let (lease, reservation) = (self.live_lease(address, now), self.reservation_at(address));
+        let (id, mac) = match (lease, reservation) {
+            (Some(lease), _) => (lease.client_id.as_deref(), lease.mac),
+            (None, Some(reservation)) => (reservation.client_id.as_ref(), reservation.mac),
+            (None, None) => return None,
+        };
+        let reserved_name = reservation.and_then(|reservation| reservation.name.as_deref());
+        let label = reserved_name.map(first_label).or_else(|| label_of(lease?));
+        Some(DnsClient {
+            key: id.cloned().map(ClientKey::Id).or(mac.map(ClientKey::Mac))?,
+            name,
+            label: label.map(str::to_owned),
+        })
     }
 
     fn published_name(&self, zone: &Zone, address: IpAddr, now: Timestamp) -> Option<String> {
@@ -103,10 +182,12 @@ impl State {
         let Some(record) = self.machine_record(machine) else {
             return Vec::new();
         };
-        let name = name_of(&record.object).and_then(|name| self.dns_key_of_host(zone, name));
+        let names = name_of(&record.object).into_iter();
+        let names = names.flat_map(|name| self.dns_keys_of_host(zone, name));
         let addresses = self.addresses_of(&record.object, now).into_iter();
-        let addresses = addresses.map(|address| DnsKey::Address(address.into()));
-        name.into_iter().chain(addresses).collect()
+        let addresses6 = self.host_addresses6(zone, &record.object, now).into_iter();
+        let addresses = addresses.map(IpAddr::V4).chain(addresses6.map(IpAddr::V6));
+        names.chain(addresses.map(DnsKey::Address)).collect()
     }
 
     /// An address, and the names of its reservation, its client and their machines.
@@ -123,7 +204,7 @@ impl State {
             .map(|machine| machine.name.as_str())
             .chain(reservation.and_then(|reservation| reservation.name.as_deref()))
             .chain(lease.and_then(label_of))
-            .filter_map(|name| self.dns_key_of_host(zone, name))
+            .flat_map(|name| self.dns_keys_of_host(zone, name))
             .chain([DnsKey::Address(address.into())])
             .collect()
     }
@@ -138,8 +219,15 @@ impl State {
             .collect()
     }
 
-    /// The key of a machine, a reservation or a client with this name.
-    pub fn dns_key_of_host(&self, zone: &Zone, name: &str) -> Option<DnsKey> {
-        Some(DnsKey::Name(self.name_in(zone, name)?.into()))
+    /// The keys of a machine, a reservation or a client with this name, in both spellings.
+    pub fn dns_keys_of_host(
+        &self,
+        zone: &Zone,
+        name: &str,
+    ) -> impl Iterator<Item = DnsKey> + use<> {
+        let name = self.name_in(zone, name);
+        let with_underscore = name.as_deref().filter(|name| name.contains('_'));
+        let spellings = with_underscore.map(with_os_label).into_iter().chain(name);
+        spellings.map(|name| DnsKey::Name(name.into()))
     }
 }

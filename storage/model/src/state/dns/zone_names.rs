@@ -3,14 +3,15 @@
 use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, Ipv6Addr};
 
-use super::host_names::{first_label, label_of, name_of};
+use super::host_names::{label_of, name_of, os_host_name, with_os_label};
 use crate::state::table::State;
 use crate::{
-    Lease, Object, ObjectKind, RecordType, RecordValue, Timestamp, Zone, ZoneRecord, is_host_name,
+    Lease, Object, ObjectKind, RecordType, RecordValue, Subnet, SubnetMode, Timestamp, Zone,
+    ZoneRecord, is_host_name,
 };
 
 /// The most hosts with one name that are compared.
-const NAMESAKES_MAX: usize = 64;
+pub(super) const NAMESAKES_MAX: usize = 64;
 
 /// The most wildcards of a zone that are tried for a loop. Each try reads all records.
 const WILDCARDS_MAX: usize = 64;
@@ -221,7 +222,7 @@ impl State {
             return Some(ListedName {
                 note: self.merges(zone, host),
                 addresses6,
-                ..ListedName::served(name, &addresses)
+                ..ListedName::served(self.preferred_spelling(name), &addresses)
             });
         };
         Some(ListedName::none(why))
@@ -233,7 +234,7 @@ impl State {
         }
         let label = label_of(lease).map(str::to_ascii_lowercase);
         if let Some(given) = self.name_by_site(lease.address, now) {
-            let label = label.filter(|it| !it.eq_ignore_ascii_case(first_label(given)))?;
+            let label = label.filter(|it| os_host_name(it) != os_host_name(given))?;
             let why = format!("it calls itself `{label}`, but the site calls it `{given}`");
             return Some(ListedName::none(why));
         }
@@ -277,9 +278,10 @@ impl State {
     pub fn name_warnings(&self, object: &Object) -> Vec<String> {
         match object {
             Object::Machine(_) | Object::Reservation(_) => {
-                let merged = self
-                    .all::<Zone>()
-                    .find_map(|zone| self.merges(zone, object));
+                let merged = self.all::<Zone>().find_map(|zone| {
+                    self.merges(zone, object)
+                        .or_else(|| self.lacks_os_name(zone, object))
+                });
                 Vec::from_iter(merged.map(|text| format!("name: {text}")))
             }
             Object::Zone(zone) => {
@@ -288,10 +290,28 @@ impl State {
                     .iter()
                     .filter_map(|it| self.why_unserved(zone, it));
                 let texts = unserved.chain(self.endless_aliases(zone));
-                texts.map(|text| format!("records: {text}")).collect()
+                let texts = texts.map(|text| format!("records: {text}"));
+                texts.chain(self.serves_while_handed_back(zone)).collect()
             }
             _ => Vec::new(),
         }
+    }
+
+    fn serves_while_handed_back(&self, zone: &Zone) -> Option<String> {
+        if !zone.publish?.hands_back() {
+            return None;
+        }
+        let is_served =
+            |subnet: &&Subnet| matches!(subnet.mode, SubnetMode::Full | SubnetMode::ReservedOnly);
+        let subnet = self
+            .all::<Subnet>()
+            .filter(is_served)
+            .find(|subnet| zone.covers(subnet))?;
+        Some(format!(
+            "publish: the zone has handed its names back, but Muster still serves subnet `{}`, whose clients get no names; \
+             turn the subnet off, or set `publish: all` and run `muster zones adopt {}`",
+            subnet.name, zone.name
+        ))
     }
 
     /// Says which other host has the same name in a zone.
@@ -310,8 +330,24 @@ impl State {
         ))
     }
 
+    /// Says that the name which a machine's OS has leads to another host.
+    fn lacks_os_name(&self, zone: &Zone, host: &Object) -> Option<String> {
+        let Object::Machine(_) = host else {
+            return None;
+        };
+        let name = self.name_in(zone, name_of(host)?)?;
+        let of_os = Some(with_os_label(&name)).filter(|of_os| *of_os != name)?;
+        let mut namesakes = self.hosts_named(zone, &of_os).take(NAMESAKES_MAX);
+        let other = namesakes.find(|other| self.host_behind(other) != host.key())?;
+        Some(format!(
+            "its OS calls itself {of_os}, which is the name of {} `{}`; rename one of them",
+            other.kind(),
+            other.key()
+        ))
+    }
+
     /// What tells one host from another: its machine, or else its MAC or its address.
-    fn host_behind(&self, host: &Object) -> String {
+    pub(super) fn host_behind(&self, host: &Object) -> String {
         let Object::Reservation(reservation) = host else {
             return host.key();
         };

@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 use std::net::{IpAddr, Ipv4Addr};
 
-use super::host_names::{first_label, label_of, name_of};
+use super::host_names::{first_label, label_of, name_of, os_host_name, with_os_label};
 use crate::state::table::State;
 use crate::{
     Lease, LeaseState, Machine, Member, Object, RecordType, RecordValue, Reservation, Subnet,
@@ -202,26 +202,63 @@ impl State {
         std::iter::once(first).chain(others).collect()
     }
 
-    /// The machines and reservations that have a name in a zone.
+    /// The machines and reservations that have a name in a zone. The machine `gpu_01` also has the name that its OS has,
+    /// `gpu-01`, unless a host is called exactly so.
     pub(in crate::state) fn hosts_named<'a>(
         &'a self,
         zone: &'a Zone,
         name: &'a str,
     ) -> impl Iterator<Item = &'a Object> {
         let relative = zone.relative(name).filter(|_| zone.has_hosts());
-        relative
-            .into_iter()
-            .flat_map(move |relative| [name, relative])
-            .flat_map(move |spelling| self.host_names.objects(spelling))
-            .filter_map(move |(kind, key)| Some(&self.object(kind, key)?.object))
-            .filter(move |host| {
-                name_of(host).is_some_and(|own| self.name_in(zone, own).as_deref() == Some(name))
+        let candidates = move || {
+            relative
+                .into_iter()
+                .flat_map(move |relative| [name, relative])
+                .flat_map(move |spelling| self.host_names.objects(spelling))
+                .filter_map(move |(kind, key)| Some(&self.object(kind, key)?.object))
+        };
+        let is_name = move |own: &str| self.name_in(zone, own).as_deref() == Some(name);
+        let mut exact = candidates()
+            .filter(move |host| name_of(host).is_some_and(is_name))
+            .peekable();
+        let by_os = exact.peek().is_none().then(|| {
+            candidates().filter(move |host| {
+                matches!(host, Object::Machine(machine) if is_name(&with_os_label(&machine.name)))
             })
+        });
+        exact.chain(by_os.into_iter().flatten())
+    }
+
+    /// The spelling with hyphens of a machine's whole name, if it has that too. Otherwise the name itself.
+    pub(super) fn preferred_spelling(&self, name: String) -> String {
+        let zone = first_label(&name)
+            .contains('_')
+            .then(|| self.zone_of(&name));
+        let Some(zone) = zone.flatten() else {
+            return name;
+        };
+        let of_os = with_os_label(&name);
+        let is_same_host = |host: &Object| {
+            name_of(host).is_some_and(|own| self.name_in(zone, own).as_ref() == Some(&name))
+        };
+        let has_it = !self.is_fixed_or_of_node(zone, &of_os)
+            && self.hosts_named(zone, &of_os).any(is_same_host);
+        if has_it { of_os } else { name }
+    }
+
+    /// Whether a fixed record or a node has a name, so that no host gets it.
+    pub(super) fn is_fixed_or_of_node(&self, zone: &Zone, name: &str) -> bool {
+        let is_fixed = |relative| zone.fixed(relative).is_some();
+        zone.relative(name).is_some_and(is_fixed)
+            || self.members().any(|node| zone.is_name_of_node(name, node))
     }
 
     /// The machines and reservations that DNS would give the same name as a host with this one.
     pub(crate) fn namesakes(&self, name: &str) -> Vec<&Object> {
-        let found = self.host_names.objects(first_label(name));
+        if !is_host_name(first_label(name)) {
+            return Vec::new();
+        }
+        let found = self.host_names.objects(&os_host_name(name));
         found
             .filter_map(|(kind, key)| Some(&self.object(kind, key)?.object))
             .filter(|it| name_of(it).is_some_and(|own| self.share_a_host_name(name, own)))
@@ -232,8 +269,9 @@ impl State {
     pub(crate) fn share_a_host_name(&self, one: &str, other: &str) -> bool {
         let is_whole =
             |name: &str| name.contains('.') && self.zone_of(&name.to_ascii_lowercase()).is_some();
-        first_label(one).eq_ignore_ascii_case(first_label(other))
-            && (one.eq_ignore_ascii_case(other) || !is_whole(one) || !is_whole(other))
+        let is_same_name = || with_os_label(one).eq_ignore_ascii_case(&with_os_label(other));
+        os_host_name(one) == os_host_name(other)
+            && (is_same_name() || !is_whole(one) || !is_whole(other))
     }
 
     /// The whole name of a machine or a reservation in a zone. One whose name is in another zone has none here.
@@ -296,10 +334,7 @@ impl State {
             return Some(zone.name_of_node(node));
         }
         if let Some(name) = self.name_by_site(address, now) {
-            return Some(
-                self.name_in(zone, name)
-                    .unwrap_or_else(|| name.to_ascii_lowercase()),
-            );
+            return Some(self.whole_name(zone, name));
         }
         let value = address.to_string();
         if let Some(record) = zone.records.iter().find(|it| {
@@ -319,10 +354,12 @@ impl State {
 
     /// The whole name of a machine, also if that is in another zone.
     pub(super) fn name_of_machine(&self, zone: &Zone, machine: &Machine) -> Option<String> {
-        is_host_name(&machine.name).then(|| {
-            self.name_in(zone, &machine.name)
-                .unwrap_or_else(|| machine.name.to_ascii_lowercase())
-        })
+        is_host_name(&machine.name).then(|| self.whole_name(zone, &machine.name))
+    }
+
+    fn whole_name(&self, zone: &Zone, own: &str) -> String {
+        let name = self.name_in(zone, own);
+        self.preferred_spelling(name.unwrap_or_else(|| own.to_ascii_lowercase()))
     }
 
     /// The name of the reservation or the machine that has an address.

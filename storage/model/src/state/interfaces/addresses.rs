@@ -6,7 +6,7 @@ use ipnet::IpNet;
 
 use super::NetworkSource;
 use crate::netplan::{DeclaredNetwork, InterfaceKind};
-use crate::state::dns::host_names::first_label;
+use crate::state::dns::host_names::os_host_name;
 use crate::state::table::State;
 use crate::{Feature, LOCAL, Mac, Machine, Timestamp, Zone};
 
@@ -118,7 +118,8 @@ impl State {
     }
 
     /// Those that are reserved and leased, the other leased ones in the order of the NICs, the other reserved ones, and
-    /// those from another DHCP server. One that DNS gives comes first.
+    /// those from another DHCP server. One that DNS gives comes first, and among equals one that is reserved
+    /// under the machine's own name.
     fn dhcp_addresses(&self, machine: &Machine, now: Timestamp) -> Vec<MachineAddress<'_>> {
         let external: Vec<_> = self
             .external_leases(machine)
@@ -131,7 +132,8 @@ impl State {
             .filter(|lease| lease.expires_at > now && !self.has_left(lease))
             .filter(|lease| external.is_empty() || !self.is_proxied(lease.address))
             .collect();
-        leases.sort_by_key(|lease| !self.is_reserved(lease.address));
+        let is_unmarked = |address| self.is_reserved_as(address, machine) != Some(true);
+        leases.sort_by_key(|lease| (!self.is_reserved(lease.address), is_unmarked(lease.address)));
         let leased = leases
             .iter()
             .map(|lease| MachineAddress::dynamic(lease.address, AddressSource::Lease, lease.mac));
@@ -139,7 +141,9 @@ impl State {
         let has_lease = !leases.is_empty() || !external.is_empty();
         let is_usable =
             |address: &Ipv4Addr| !has_lease || self.subnet_with(&[*address], *address).is_some();
-        let reserved = self.kept_for(machine).filter(is_usable).map(|address| {
+        let mut reserved: Vec<_> = self.kept_for(machine).filter(is_usable).collect();
+        reserved.sort_by_key(|address| is_unmarked(*address));
+        let reserved = reserved.into_iter().map(|address| {
             let mac = self.reservation_at(address).and_then(|kept| kept.mac);
             MachineAddress::dynamic(address, AddressSource::Reservation, mac)
         });
@@ -151,16 +155,17 @@ impl State {
         addresses
     }
 
+    /// Whether the reservation of an address has the name of this machine. None if it has no name.
+    fn is_reserved_as(&self, address: Ipv4Addr, machine: &Machine) -> Option<bool> {
+        let name = self.reservation_at(address)?.name.as_deref()?;
+        Some(os_host_name(name) == os_host_name(&machine.name))
+    }
+
     /// The name of a machine leaves out the addresses that have names of their own, unless it has no others.
     fn rank_by_names(&self, machine: &Machine, addresses: &mut [MachineAddress<'_>]) {
         let has_other_name = |found: &MachineAddress<'_>| {
-            let reservation = found
-                .ipv4()
-                .and_then(|address| self.reservation_at(address));
-            let name = reservation.and_then(|reservation| reservation.name.as_deref());
-            name.is_some_and(|name| {
-                !first_label(name).eq_ignore_ascii_case(first_label(&machine.name))
-            })
+            let address = found.ipv4();
+            address.and_then(|address| self.is_reserved_as(address, machine)) == Some(false)
         };
         if !addresses.iter().all(has_other_name) {
             for found in addresses.iter_mut() {

@@ -11,7 +11,7 @@ use serde_json::Value;
 use uuid::Uuid;
 
 use crate::access::{Scope, Target, Verb};
-use crate::netplan::{self, DeclaredNetwork, InterfaceKind};
+use crate::netplan::{self, DeclaredNetwork, InterfaceKind, NetworkOmission};
 use crate::state::objects::params::GLOBAL;
 use crate::state::row::{Row, RowKey};
 use crate::state::table::{Context, State};
@@ -297,9 +297,35 @@ impl State {
             .flat_map(DeclaredNetwork::addresses)
             .collect();
         if addresses != self.networks.addresses(&source) {
-            let is_of_tenant = !addresses.is_empty() && !self.hands_out_addresses(context);
+            let is_of_tenant = !addresses.is_empty()
+                && (context.tenant_network || !self.hands_out_addresses(context));
             self.mark_network(source, is_of_tenant);
         }
+    }
+
+    /// Whether a tenant has set the static addresses of an object. `unmarked` has the marks that this proposal has removed,
+    /// which still count for a deleted object.
+    pub(in crate::state) fn has_tenant_network(
+        &self,
+        object: &Object,
+        unmarked: &BTreeSet<NetworkSource>,
+    ) -> bool {
+        let is_deleted = || self.object(object.kind(), &object.key()).is_none();
+        NetworkSource::of_object(object).is_some_and(|source| {
+            self.networks.of_tenants.contains(&source) || unmarked.contains(&source) && is_deleted()
+        })
+    }
+
+    /// What does not count of the param `network` that a stored machine or profile sets itself.
+    pub fn network_omissions_in(&self, object: &Object) -> Vec<NetworkOmission> {
+        // A new machine has got its UUID only in the state.
+        let stored = self.object(object.kind(), &object.key());
+        let value = stored.and_then(|stored| self.networks.value_in(&stored.object));
+        let network = value.and_then(|(source, _)| self.networks.declared.get(&source));
+        network.map_or_else(Vec::new, |network| match object {
+            Object::Machine(machine) => network.omissions_on(machine),
+            _ => network.omissions.clone(),
+        })
     }
 
     /// Deletes the mark of an object that is deleted.

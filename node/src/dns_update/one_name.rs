@@ -1,0 +1,165 @@
+//! Reads what one name or address has on the server, and changes what is Muster's to change.
+
+use hickory_proto::rr::{Name, RData, RecordType};
+use muster_storage::model::RecordValue;
+use muster_storage::state::DnsKey;
+
+use super::connection::{Connection, Error, Refusal, Verdict};
+use super::handover::{adoptable_addresses, claim_for, is_claim};
+use super::markers::{Marker, Owner, is_marker};
+use super::names::{DHCID, Records, types_of, value_of};
+use super::plan::{Plan, Planner};
+use super::server_zone::Outcome;
+use super::wanted::Wanted;
+
+/// What a key has after the work on it.
+pub type Settled = (Option<Marker>, Outcome);
+
+/// What the server has for a key.
+pub struct Found {
+    /// That of this owner.
+    pub marker: Option<Marker>,
+    has_other_owner: bool,
+    /// In order.
+    pub records: Vec<RecordValue>,
+}
+
+impl Found {
+    /// Such records keep Muster from claiming a name. So an adopted one needs its marker until its client comes back.
+    fn has_only_foreign_ipv6(&self, marker: &Marker) -> bool {
+        let records = self.records.iter();
+        let mut foreign = records
+            .filter(|record| !marker.records.contains(record))
+            .peekable();
+        foreign.peek().is_some() && foreign.all(|record| matches!(record, RecordValue::Aaaa(_)))
+    }
+}
+
+/// The work on one key.
+pub struct OneName<'a> {
+    pub connection: &'a mut Connection,
+    pub apex: &'a Name,
+    pub key: &'a DnsKey,
+    pub planner: &'a Planner<'a>,
+    pub wanted: &'a Wanted,
+}
+
+pub async fn look_up(
+    connection: &mut Connection,
+    owner: &Owner,
+    planner: &Planner<'_>,
+    key: &DnsKey,
+) -> Result<Result<Found, Refusal>, Error> {
+    let of_name = types_of(key).iter().map(|kind| (&planner.name, *kind));
+    let questions: Vec<_> = of_name
+        .chain([(&planner.marker_name, RecordType::TXT)])
+        .collect();
+    Ok(ask_all(connection, &questions).await?.map(|all| {
+        let mut records: Vec<_> = all.iter().filter_map(value_of).collect();
+        records.sort_unstable();
+        let marker = all.iter().find_map(|data| owner.read(data));
+        Found {
+            has_other_owner: marker.is_none() && all.iter().any(is_marker),
+            marker,
+            records,
+        }
+    }))
+}
+
+async fn ask_all(
+    connection: &mut Connection,
+    questions: &[(&Name, RecordType)],
+) -> Result<Result<Vec<RData>, Refusal>, Error> {
+    let mut all = Vec::new();
+    for (name, kind) in questions {
+        match connection.lookup(name, *kind).await? {
+            Ok(records) => all.extend(records),
+            Err(refusal) => return Ok(Err(refusal)),
+        }
+    }
+    Ok(Ok(all))
+}
+
+impl OneName<'_> {
+    /// Brings the key to `target`. With `may_adopt`, it may take the records of a DHCP server for that.
+    pub async fn publish(
+        mut self,
+        found: &Found,
+        target: &Records,
+        may_adopt: bool,
+    ) -> Result<Settled, Error> {
+        if let Some(marker) = &found.marker {
+            let keeps_name = self.wanted.adopts() && found.has_only_foreign_ipv6(marker);
+            let plan = self
+                .planner
+                .change(marker, &found.records, target, keeps_name);
+            match self.send(plan, Some(marker)).await? {
+                (Some(marker), Outcome::Done) => return self.hand_back_if_due(marker).await,
+                (None, Outcome::Done) => {}
+                settled => return Ok(settled),
+            }
+        } else if may_adopt
+            && !found.has_other_owner
+            && let Some(settled) = self.adopt(found, target).await?
+        {
+            return Ok(settled);
+        }
+        if target.is_empty() || self.wanted.hands_back() {
+            return Ok((None, Outcome::Done));
+        }
+        // What was found may come from a wildcard. Only the prerequisites tell whether the name is free.
+        let is_duplicate = *found.records == **target && !found.has_other_owner;
+        Ok(match self.send(self.planner.claim(target), None).await? {
+            (_, Outcome::Conflict) if is_duplicate => (None, Outcome::Duplicate),
+            settled => settled,
+        })
+    }
+
+    /// None if the records are not to be adopted.
+    async fn adopt(&mut self, found: &Found, target: &Records) -> Result<Option<Settled>, Error> {
+        let is_name = matches!(self.key, DnsKey::Name(_));
+        let own = match is_name {
+            true => adoptable_addresses(self.key, &found.records, self.wanted),
+            false => Some(target.clone()),
+        };
+        let Some(own) = own else {
+            return Ok(None);
+        };
+        let questions = [DHCID, RecordType::TXT].map(|kind| (&self.planner.name, kind));
+        let notes = match ask_all(self.connection, &questions).await? {
+            Ok(notes) => notes,
+            Err(refusal) => return Ok(Some((None, Outcome::Refused(refusal)))),
+        };
+        // dhcpd puts no claim beside a PTR record.
+        let is_claimed = !is_name || notes.iter().any(is_claim);
+        let plan = self.planner.adopt(own, &found.records, &notes, target);
+        match plan.filter(|_| is_claimed) {
+            Some(plan) => self.send(plan, None).await.map(Some),
+            None => Ok(None),
+        }
+    }
+
+    async fn hand_back_if_due(&mut self, marker: Marker) -> Result<Settled, Error> {
+        if self.wanted.client_of(self.key).is_none() {
+            return Ok((Some(marker), Outcome::Done));
+        }
+        let claim = claim_for(self.key, self.wanted);
+        let plan = self.planner.hand_back(&marker, claim);
+        self.send(plan, Some(&marker)).await
+    }
+
+    /// `before` is the marker that stays if the server does not apply the plan.
+    async fn send(&mut self, plan: Plan, before: Option<&Marker>) -> Result<Settled, Error> {
+        let plans = std::slice::from_ref(&plan);
+        let verdict = match plan.updates.is_empty() {
+            true => Verdict::Applied,
+            false => self.connection.update(self.apex, plans).await?,
+        };
+        Ok(match verdict {
+            Verdict::Applied if plan.has_conflict => (plan.marker, Outcome::Conflict),
+            Verdict::Applied => (plan.marker, Outcome::Done),
+            Verdict::Outdated => (before.cloned(), Outcome::Conflict),
+            Verdict::Refused(refusal) => (before.cloned(), Outcome::Refused(refusal)),
+        })
+    }
+}
