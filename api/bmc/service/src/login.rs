@@ -143,6 +143,7 @@ async fn reserve(cluster: &Cluster, machine: &Machine) -> Result<Option<RefusedL
             return Ok(None);
         };
         let obstacle = known.obstacle(cluster.now());
+        let obstacle = obstacle.or_else(|| spared_for_correction(cluster, machine, &known));
         let command = PowerCommand::ReserveLogins {
             machine: machine.uuid,
             known,
@@ -169,6 +170,21 @@ async fn reserve(cluster: &Cluster, machine: &Machine) -> Result<Option<RefusedL
         }
         sleep(OTHER_LOGIN.1).await;
     }
+}
+
+/// A password that has just been refused does not get the last try. So a person who corrects it does not have to wait.
+fn spared_for_correction(
+    cluster: &Cluster,
+    machine: &Machine,
+    known: &RefusedLogins,
+) -> Option<String> {
+    let was_refused = known.rounds > 0 && known.counted(cluster.now()) > 0;
+    let passwords = cluster.read(|state| state.bmc_passwords(machine));
+    let has_no_other = passwords.len() == 1 || passwords.iter().all(KeptPassword::is_untried);
+    (was_refused && has_no_other).then(|| {
+        let secs = known.forgotten_at().secs_since(cluster.now()) + 1;
+        format!("Muster tries the same password again in {secs} s, and a new one at once")
+    })
 }
 
 async fn commit(cluster: &Cluster, command: PowerCommand) -> bool {
