@@ -319,6 +319,12 @@ impl Service {
         if !problems.is_empty() && self.lacking_options.note(address) {
             tracing::warn!(%address, error = ?problems, "a DHCPv6 reply lacks options of its subnet6");
         }
+        // Before the reply, because the next request could otherwise be noted first.
+        if let Some(grant) = answer.grant_by_duid
+            && self.copied_duids.lock().note(grant, Instant::now())
+        {
+            tracing::warn!(%address, "two hosts with one DUID renew this address; `muster doctor` names them");
+        }
         if let Err(error) = request.send(&answer.reply) {
             tracing::debug!(address = %request.datagram.source, %error, "cannot send a DHCPv6 reply");
             return request.count("send_failed");
@@ -334,11 +340,6 @@ impl Service {
         {
             tracing::warn!(%address, "a DHCPv6 client has found its address in use; look for two NICs with one MAC");
             tokio::spawn(alert::raise(self.cluster.clone(), alert));
-        }
-        if let Some(grant) = answer.grant_by_duid
-            && self.copied_duids.lock().note(grant, Instant::now())
-        {
-            tracing::warn!(%address, "two hosts with one DUID renew this address; `muster doctor` names them");
         }
         request.count(answer.reply.message.kind.label());
     }
