@@ -33,8 +33,9 @@ fn a_backup_fails_before_it_fills_the_disk_of_its_node() -> Result<()> {
             .ok()?;
         let dir = node.data_dir().join("backups");
         fs::create_dir(&dir)?;
-        node.stop(TIMEOUT)?;
+        // RocksDB allocates room for its log while it runs, so that must be taken when the disk is filled.
         let filled = disk.fill_but(105 << 20)?;
+        node.stop(TIMEOUT)?;
 
         let (dir_text, passphrase) = (dir.display().to_string(), passphrase_file(&cluster)?);
         let files = [

@@ -128,7 +128,10 @@ fn a_changed_reservation_waits_for_a_node_that_is_down_or_removed() -> Result<()
 #[test]
 #[ignore = "needs the lab"]
 fn it_shortens_no_running_lease_but_renews_its_own() -> Result<()> {
-    on_site(true, |cluster, port| {
+    on_site(true, |cluster, _| {
+        // The answer to a direct renewal would go to an address that no host of the lab has.
+        let relay = cluster.lab().host("relay", Some([10, 77, 0, 5].into()))?;
+        let port = Port::relay(&relay, &[cluster.node(0).address()], Vec::new())?;
         let client = Client::new(mac(MAC)?);
         ensure!(port.bind(&client)?.seconds() == Some(3600));
         come_back_alone(cluster, "gives short leases for reservations by MAC")?;
