@@ -137,7 +137,6 @@ check_unpacking() {
     grep -q 'The root archive is damaged' said
 }
 
-check_lvm_growth "$1"
 echo 'again() { exit 1; }; . /files/choose-disk.sh' >choose-disk
 machine_for "$1" bios
 check_stops cancelled choose-disk
@@ -147,6 +146,8 @@ for rendering; do
     [[ $rendering != *-infiniband ]] || check_infiniband "$rendering"
     [[ $rendering != *-root-archive ]] || { check_root_archive; check_unpacking; }
     if [[ $rendering = *-trunk ]]; then
+        # This case has an image of the site, and only those can have LVM.
+        check_lvm_growth "$rendering"
         check_rhel_network "$rendering" sysconfig
         check_rhel_network "$rendering" network-manager
     fi
