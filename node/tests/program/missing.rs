@@ -32,7 +32,7 @@ const NOT_FOUND: i32 = 3;
 const ADDRESS: &str = "192.0.2.9";
 
 /// Commands that need other arguments, or that refuse in another way: the line, the exit code, and a part of the message.
-const BY_HAND: [(&str, i32, &str); 14] = [
+const BY_HAND: [(&str, i32, &str); 15] = [
     ("cluster replace typo typo", 4, "`typo` has not joined"),
     ("context remove typo", 2, "there is no context `typo`"),
     ("context use typo", 2, "there is no context `typo`"),
@@ -51,6 +51,7 @@ const BY_HAND: [(&str, i32, &str); 14] = [
     ("params unset a --profile typo", NOT_FOUND, "typo"),
     ("run typo a-1", NOT_FOUND, "typo"),
     ("users can typo read machines", NOT_FOUND, "typo"),
+    ("zones hand-back typo --to isc", NOT_FOUND, "typo"),
 ];
 
 /// Further lines, in which a flag names the thing or changes what is done with it.
