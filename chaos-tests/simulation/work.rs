@@ -62,14 +62,12 @@ type Answer<T> = Option<Result<T, Error>>;
 
 fn proposal(client: usize, if_match: Option<Revision>, command: Command) -> Proposal {
     Proposal {
-        request: RequestId(Uuid::new_v4()),
-        actor: Actor(format!("client-{client}")),
-        origin: None,
         if_match,
-        overridden: Vec::new(),
-        tenant_network: false,
-        remember: None,
-        command,
+        ..Proposal::new(
+            RequestId(Uuid::new_v4()),
+            Actor(format!("client-{client}")),
+            command,
+        )
     }
 }
 
@@ -489,16 +487,11 @@ pub fn keep_house(world: &Arc<World>, node: u64, cluster: &Cluster, dead: &Cance
                     .collect::<Vec<_>>()
             });
             for command in commands {
-                let proposal = Proposal {
-                    request: RequestId(Uuid::new_v4()),
-                    actor: Actor(format!("node:{node}")),
-                    origin: None,
-                    if_match: None,
-                    overridden: Vec::new(),
-                    tenant_network: false,
-                    remember: None,
+                let proposal = Proposal::new(
+                    RequestId(Uuid::new_v4()),
+                    Actor(format!("node:{node}")),
                     command,
-                };
+                );
                 let written = tokio::select! {
                     biased;
                     () = dead.cancelled() => return,

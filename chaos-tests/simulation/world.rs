@@ -315,16 +315,7 @@ impl World {
         let leader = self.leader().or_else(|| self.alive().first().copied());
         let life = leader.and_then(|leader| self.life(leader));
         let life = life.ok_or(Error::NoLeader)?;
-        let proposal = Proposal {
-            request: RequestId(Uuid::new_v4()),
-            actor: Actor("world".into()),
-            origin: None,
-            if_match: None,
-            overridden: Vec::new(),
-            tenant_network: false,
-            remember: None,
-            command,
-        };
+        let proposal = Proposal::new(RequestId(Uuid::new_v4()), Actor("world".into()), command);
         tokio::select! {
             biased;
             () = life.dead.cancelled() => Err(Error::Timeout),

@@ -281,16 +281,7 @@ fn options(dir: &Path, name: &str, start: Start) -> Options {
 }
 
 async fn write(cluster: &Cluster, command: Command) {
-    let proposal = Proposal {
-        request: RequestId(Uuid::new_v4()),
-        actor: Actor("bench".into()),
-        origin: None,
-        if_match: None,
-        overridden: Vec::new(),
-        tenant_network: false,
-        remember: None,
-        command,
-    };
+    let proposal = Proposal::new(RequestId(Uuid::new_v4()), Actor("bench".into()), command);
     let outcome = cluster.propose(proposal).await.expect("a write");
     outcome.result.expect("a write that is not refused");
 }

@@ -106,16 +106,7 @@ impl Cluster {
 
     /// A proposal in the name of this node itself, with no condition.
     pub fn own_proposal(&self, command: Command) -> Proposal {
-        Proposal {
-            request: RequestId(Uuid::new_v4()),
-            actor: self.actor(),
-            origin: None,
-            if_match: None,
-            overridden: Vec::new(),
-            tenant_network: false,
-            remember: None,
-            command,
-        }
+        Proposal::new(RequestId(Uuid::new_v4()), self.actor(), command)
     }
 
     /// The author of what this node writes by itself.

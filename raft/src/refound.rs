@@ -177,16 +177,14 @@ fn apply(
     commands: impl Iterator<Item = Command>,
 ) -> Result<Member, Error> {
     let proposals = commands.map(|command| Proposal {
-        request: RequestId(Uuid::new_v4()),
-        actor: Actor("node:recovery".to_owned()),
         origin: state
             .supports(Feature::Roles)
             .then(|| Box::new(origin.clone())),
-        if_match: None,
-        overridden: Vec::new(),
-        tenant_network: false,
-        remember: None,
-        command,
+        ..Proposal::new(
+            RequestId(Uuid::new_v4()),
+            Actor("node:recovery".to_owned()),
+            command,
+        )
     });
     let entry = Entry {
         at: Timestamp(Host::Real.wall().saturating_add(state.time_set_back())),

@@ -8,6 +8,7 @@ use muster_storage::State;
 use muster_storage::model::{
     DelegateTo, Mac, Machine, ObjectKind, RecordValue, Role, SetName, Workflow, Zone,
 };
+use muster_storage::state::first_label;
 
 /// A place that has a MAC or the name of a machine.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -93,10 +94,6 @@ fn by_name(state: &State, machine: &Machine) -> Vec<MachineReference> {
     files
         .chain(objects.map(|(kind, key)| MachineReference::NamedBy(kind, key)))
         .collect()
-}
-
-fn first_label(name: &str) -> &str {
-    name.split('.').next().unwrap_or(name)
 }
 
 fn has_alias_for(zone: &Zone, machine: &str) -> bool {

@@ -87,14 +87,9 @@ impl Verified {
             return Ok(false);
         }
         let proposal = Proposal {
-            request: self.request(),
-            actor: Actor(actor.to_owned()),
             origin: Some(Box::new(self.origin.clone())),
-            if_match: None,
-            overridden: Vec::new(),
-            tenant_network: false,
             remember: Some(Remember::Key { asked }),
-            command,
+            ..Proposal::new(self.request(), Actor(actor.to_owned()), command)
         };
         match commit::commit(&app.cluster, proposal, commit::WRITE_WAIT).await {
             Err(problem) if problem.code == Code::KeyReused => Ok(false),

@@ -24,17 +24,12 @@ pub fn bind(handlers: &mut Handlers) {
     handlers.on(&api::GET_NAME_HANDOVER, handover);
 }
 
-/// A zone's key as people may write it.
-fn zone_key(written: &str) -> String {
-    written.trim_end_matches('.').to_ascii_lowercase()
-}
-
 async fn handover(
     State(app): State<Shared>,
     access: Access,
     Key(key): Key,
 ) -> Result<Json<NameHandover>, Problem> {
-    let key = zone_key(&key);
+    let key = Zone::key_for(&key);
     require(&access.rights, &key)?;
     if !access.rights.is_administrator() {
         let why = "only an administrator may have a node use the key of a zone";
@@ -70,7 +65,7 @@ async fn names(
     Key(key): Key,
     Params(asked): Params<NamesQuery>,
 ) -> Result<Json<Page<ZoneName>>, Problem> {
-    let key = zone_key(&key);
+    let key = Zone::key_for(&key);
     require(&access.rights, &key)?;
     let cluster = &app.cluster;
     let limit = asked.limit.unwrap_or(PAGE_DEFAULT).clamp(1, PAGE_MAX);

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use anyhow::{Result, ensure};
 
-use self::config::Config;
+use self::config::DnsServerConfig;
 use super::daemon::Daemon;
 use super::{Host, Lab, run, wait_until};
 
@@ -27,7 +27,7 @@ const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Which program a server is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Make {
+pub enum DnsProduct {
     /// Debian's `bind9`.
     Bind,
     /// Debian's `knot`.
@@ -38,7 +38,7 @@ pub enum Make {
 
 /// What the key `muster` may do in a zone.
 #[derive(Clone, Copy, Debug)]
-pub struct Grant {
+pub struct KeyPolicy {
     /// The types that it may update. PowerDNS allows all types, or none.
     pub types: &'static [&'static str],
     /// Whether it may transfer the zone.
@@ -48,24 +48,24 @@ pub struct Grant {
 }
 
 /// All that Muster needs, and no more.
-pub const OPEN: Grant = Grant {
+pub const OPEN: KeyPolicy = KeyPolicy {
     types: &["A", "AAAA", "PTR", "TXT", "DHCID"],
     transfers: true,
     denied_name: None,
 };
 
 /// The same without transfers.
-pub const NO_TRANSFERS: Grant = Grant {
+pub const NO_TRANSFERS: KeyPolicy = KeyPolicy {
     transfers: false,
     ..OPEN
 };
 
 /// Only transfers.
-pub const READ_ONLY: Grant = Grant { types: &[], ..OPEN };
+pub const READ_ONLY: KeyPolicy = KeyPolicy { types: &[], ..OPEN };
 
 /// The server. It is killed when this is dropped.
 pub struct DnsServer {
-    make: Make,
+    make: DnsProduct,
     host: Host,
     address: Ipv4Addr,
     dir: PathBuf,
@@ -74,12 +74,12 @@ pub struct DnsServer {
 
 impl DnsServer {
     /// Plugs in its host.
-    pub fn new(lab: &Lab, make: Make) -> Result<Self> {
+    pub fn new(lab: &Lab, make: DnsProduct) -> Result<Self> {
         Self::at(lab, make, "dns", ADDRESS)
     }
 
     /// Plugs in the host of a further server.
-    pub fn at(lab: &Lab, make: Make, name: &str, address: Ipv4Addr) -> Result<Self> {
+    pub fn at(lab: &Lab, make: DnsProduct, name: &str, address: Ipv4Addr) -> Result<Self> {
         let dir = lab.dir().join(name);
         fs::create_dir_all(&dir)?;
         Ok(Self {
@@ -97,9 +97,9 @@ impl DnsServer {
     }
 
     /// Starts it anew with these zones. `algorithm` is that of the key `muster`. Zones keep their records.
-    pub fn start(&mut self, algorithm: &str, zones: &[(&str, Grant)]) -> Result<()> {
+    pub fn start(&mut self, algorithm: &str, zones: &[(&str, KeyPolicy)]) -> Result<()> {
         self.kill();
-        let config = Config {
+        let config = DnsServerConfig {
             host: &self.host,
             dir: &self.dir,
             address: self.address,
@@ -128,8 +128,8 @@ impl DnsServer {
     /// Deletes the records of a name and type. In PowerDNS its own tool does that, and leaves the serial as it is.
     pub fn delete(&self, zone: &str, name: &str, kind: &str) -> Result<()> {
         match self.make {
-            Make::Bind | Make::Knot => self.update(&[&format!("delete {name} {kind}")]),
-            Make::PowerDns => {
+            DnsProduct::Bind | DnsProduct::Knot => self.update(&[&format!("delete {name} {kind}")]),
+            DnsProduct::PowerDns => {
                 let relative = name.trim_end_matches(zone).trim_end_matches('.');
                 config::pdnsutil(
                     &self.host,

@@ -30,13 +30,13 @@ pub enum ZoneVerb {
     ///
     /// This sets `adopt_names` in the zone, and waits if the zone publishes. The exit code is 1 if its key lacks a right,
     /// and 7 if no name has moved for two minutes.
-    Adopt(handover::Target),
+    Adopt(handover::HandoverArgs),
     /// Give the names of DHCP clients back to dhcpd or Kea. No name is absent meanwhile.
     ///
     /// This sets `publish` in the zone, turns `adopt_names` off, and waits. The exit codes are those of `adopt`.
     HandBack {
         #[command(flatten)]
-        target: handover::Target,
+        args: handover::HandoverArgs,
         /// The server that gets the names.
         #[arg(long, value_name = "SERVER")]
         to: handover::OldServer,
@@ -47,8 +47,8 @@ pub enum ZoneVerb {
 pub async fn run(context: &Context, verb: ZoneVerb) -> Result<(), Error> {
     match verb {
         ZoneVerb::Object(verb) => crate::resource::run(context, ObjectKind::Zone, verb).await,
-        ZoneVerb::Adopt(target) => handover::adopt(context, &target).await,
-        ZoneVerb::HandBack { target, to } => handover::hand_back(context, &target, to).await,
+        ZoneVerb::Adopt(args) => handover::adopt(context, &args).await,
+        ZoneVerb::HandBack { args, to } => handover::hand_back(context, &args, to).await,
         ZoneVerb::Names { key } => {
             let call = Call::to(&LIST_ZONE_NAMES, &[key.as_str()]).newer();
             let names = pages(context, call, None).await?;

@@ -181,8 +181,8 @@ impl DnsUpdates {
         let mode = if is_forward_only { "forward" } else { "all" };
         let text = format!(
             "The zone is paused. `muster zones adopt ZONE --dry-run` lists the names that Muster can take over, and the \
-             rights that the key lacks. At the switch, set `publish: {mode}` and run it without `--dry-run`. Muster also \
-             publishes the names of reservations, machines and nodes."
+             rights that the key lacks. Just before the cutover, run it without `--dry-run`, and then set `publish: {mode}`. \
+             Muster also publishes the names of reservations, machines and nodes."
         );
         report.check(&target.place, &subject, text);
     }

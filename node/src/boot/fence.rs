@@ -67,16 +67,11 @@ async fn commit(
     machine: Uuid,
     command: Command,
 ) -> Result<Result<Effect, Rejection>, Error> {
-    let proposal = Proposal {
-        request: RequestId(Uuid::new_v4()),
-        actor: Actor(format!("machine:{machine}")),
-        origin: None,
-        if_match: None,
-        overridden: Vec::new(),
-        tenant_network: false,
-        remember: None,
+    let proposal = Proposal::new(
+        RequestId(Uuid::new_v4()),
+        Actor(format!("machine:{machine}")),
         command,
-    };
+    );
     let committed = async {
         let outcome = cluster.propose(proposal).await?;
         cluster.applied(outcome.revision).await;

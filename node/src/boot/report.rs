@@ -89,16 +89,11 @@ pub(super) async fn propose(
     machine: Uuid,
     command: Command,
 ) -> Result<Result<Effect, Rejection>, Response> {
-    let proposal = Proposal {
-        request: RequestId(Uuid::new_v4()),
-        actor: Actor(format!("machine:{machine}")),
-        origin: None,
-        if_match: None,
-        overridden: Vec::new(),
-        tenant_network: false,
-        remember: None,
+    let proposal = Proposal::new(
+        RequestId(Uuid::new_v4()),
+        Actor(format!("machine:{machine}")),
         command,
-    };
+    );
     let outcome = tree.cluster().propose(proposal).await.map_err(|error| {
         refusal(
             StatusCode::SERVICE_UNAVAILABLE,

@@ -55,10 +55,31 @@ pub enum Error {
     NoZone(Box<Name>),
     #[error("it answers {}", names::mnemonic(*.0))]
     RefusesAll(Refusal),
+    #[error("it answers {}; its log says why", names::mnemonic(*.0))]
+    Answers(Refusal),
+    #[error("the transfer of {} breaks off; look at its log, and at firewalls on the way", names::text(.0))]
+    BrokenTransfer(Box<Name>),
 }
 
 /// The code with which a server has turned down one request.
 pub type Refusal = ResponseCode;
+
+/// Whether a refusal says that the key may not do this. Other errors are faults of the server.
+pub fn is_about_permission(refusal: Refusal) -> bool {
+    !matches!(
+        refusal,
+        ResponseCode::ServFail | ResponseCode::FormErr | ResponseCode::BADSIG
+    )
+}
+
+/// Why a zone was not transferred, although the server answers other requests.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum TransferFailure {
+    /// The key may not transfer it.
+    Refused,
+    /// The server has failed, or the connection has ended early.
+    Broken,
+}
 
 /// What has become of an update.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -233,15 +254,16 @@ impl Connection {
         &mut self,
         apex: &Name,
         take: impl FnMut(Record),
-    ) -> Result<Result<(), Refusal>, Error> {
-        // A firewall or a server may also refuse a transfer by closing the connection.
-        let result = self.read_transfer(apex, take).await;
-        let result = result.unwrap_or(Err(ResponseCode::ServFail));
-        if result.is_err() {
-            self.close();
-            self.check_key().await?;
-        }
-        Ok(result)
+    ) -> Result<Result<(), TransferFailure>, Error> {
+        let failure = match self.read_transfer(apex, take).await {
+            Ok(Ok(())) => return Ok(Ok(())),
+            Ok(Err(refusal)) if is_about_permission(refusal) => TransferFailure::Refused,
+            // Updates may still work, for example behind a firewall that cuts transfers off.
+            Ok(Err(_)) | Err(_) => TransferFailure::Broken,
+        };
+        self.close();
+        self.check_key().await?;
+        Ok(Err(failure))
     }
 
     async fn read_transfer(

@@ -8,7 +8,7 @@ use muster_storage::model::{ClientKey, RecordValue};
 use muster_storage::state::DnsKey;
 use sha2::{Digest as _, Sha256};
 
-use super::names::{DHCID, Records};
+use super::names::{DHCID, Records, ptr_target};
 use super::wanted::Wanted;
 
 /// The length of the TXT record that dhcpd writes with `ddns-update-style interim`: a type and an MD5 sum, in hexadecimal.
@@ -27,14 +27,44 @@ pub fn is_claim(data: &RData) -> bool {
     }
 }
 
-/// Of the records `found` at a name with a claim, those that become Muster's. None if the name stays as it is.
+/// Records of another DHCP server that Muster can adopt.
+pub struct Adoptable {
+    pub records: Records,
+    needs_claim: bool,
+}
+
+impl Adoptable {
+    /// A name is adopted only with the claim of a DHCP server. dhcpd puts none beside a PTR record.
+    pub fn is_allowed(&self, has_claim: bool) -> bool {
+        has_claim || !self.needs_claim
+    }
+}
+
+/// Of the records `found` at a key without a marker, those that Muster can adopt. None if the key stays as it is.
 ///
-/// Each IPv4 address must be one that Muster gives this name. So no client takes the name of another host by asking for it.
-pub fn adoptable_addresses(
-    name: &DnsKey,
+/// A PTR record goes with its name, of which `is_own_name` says whether it is Muster's.
+pub fn adoptable_records(
+    key: &DnsKey,
     found: &[RecordValue],
     wanted: &Wanted,
-) -> Option<Records> {
+    is_own_name: impl Fn(&DnsKey) -> bool,
+) -> Option<Adoptable> {
+    let (records, needs_claim) = match key {
+        DnsKey::Name(_) => (own_addresses(key, found, wanted)?, true),
+        DnsKey::Address(_) => {
+            let records = wanted.get(key).filter(|records| ***records == *found)?;
+            ptr_target(found).filter(is_own_name)?;
+            (records.clone(), false)
+        }
+    };
+    Some(Adoptable {
+        records,
+        needs_claim,
+    })
+}
+
+/// Each IPv4 address must be one that Muster gives this name. So no client takes the name of another host by asking for it.
+fn own_addresses(name: &DnsKey, found: &[RecordValue], wanted: &Wanted) -> Option<Records> {
     let (own, others): (Vec<_>, Vec<_>) = found
         .iter()
         .cloned()
@@ -43,20 +73,6 @@ pub fn adoptable_addresses(
         .iter()
         .any(|record| matches!(record, RecordValue::A(_)));
     (!own.is_empty() && !has_other_host).then(|| own.into())
-}
-
-/// The name with which the PTR record `found` at an address is adopted, if it is the one that Muster would make.
-pub fn name_of_adoptable_ptr(
-    address: &DnsKey,
-    found: &[RecordValue],
-    wanted: &Wanted,
-) -> Option<DnsKey> {
-    match found {
-        [RecordValue::Ptr(name)] if **wanted.get(address)? == *found => {
-            Some(DnsKey::Name(name.as_str().into()))
-        }
-        _ => None,
-    }
 }
 
 /// The DHCID record of a client with this name (RFC 4701 §3.3 to §3.5). The letter case of the name counts.

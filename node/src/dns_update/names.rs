@@ -105,3 +105,16 @@ pub fn addresses(records: &[RecordValue]) -> impl Iterator<Item = IpAddr> {
         _ => None,
     })
 }
+
+/// The name to which these records lead, if they are one PTR record.
+pub fn ptr_target(records: &[RecordValue]) -> Option<DnsKey> {
+    match records {
+        [RecordValue::Ptr(name)] => Some(DnsKey::Name(name.as_str().into())),
+        _ => None,
+    }
+}
+
+/// Whether two lists without repeats have the same records, in any order.
+pub fn are_same(one: &[RecordValue], other: &[RecordValue]) -> bool {
+    one.len() == other.len() && one.iter().all(|record| other.contains(record))
+}

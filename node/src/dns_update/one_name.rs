@@ -5,9 +5,9 @@ use muster_storage::model::RecordValue;
 use muster_storage::state::DnsKey;
 
 use super::connection::{Connection, Error, Refusal, Verdict};
-use super::handover::{adoptable_addresses, claim_for, is_claim};
+use super::handover::{Adoptable, claim_for, is_claim};
 use super::markers::{Marker, Owner, is_marker};
-use super::names::{DHCID, Records, types_of, value_of};
+use super::names::{DHCID, Records, are_same, types_of, value_of};
 use super::plan::{Plan, Planner};
 use super::server_zone::Outcome;
 use super::wanted::Wanted;
@@ -81,12 +81,12 @@ async fn ask_all(
 }
 
 impl OneName<'_> {
-    /// Brings the key to `target`. With `may_adopt`, it may take the records of a DHCP server for that.
+    /// Brings the key to `target`. It may take the `adoptable` records of a DHCP server for that.
     pub async fn publish(
         mut self,
         found: &Found,
         target: &Records,
-        may_adopt: bool,
+        adoptable: Option<Adoptable>,
     ) -> Result<Settled, Error> {
         if let Some(marker) = &found.marker {
             let keeps_name = self.wanted.adopts() && found.has_only_foreign_ipv6(marker);
@@ -98,9 +98,9 @@ impl OneName<'_> {
                 (None, Outcome::Done) => {}
                 settled => return Ok(settled),
             }
-        } else if may_adopt
+        } else if let Some(adoptable) = adoptable
             && !found.has_other_owner
-            && let Some(settled) = self.adopt(found, target).await?
+            && let Some(settled) = self.adopt(adoptable, found, target).await?
         {
             return Ok(settled);
         }
@@ -108,7 +108,7 @@ impl OneName<'_> {
             return Ok((None, Outcome::Done));
         }
         // What was found may come from a wildcard. Only the prerequisites tell whether the name is free.
-        let is_duplicate = *found.records == **target && !found.has_other_owner;
+        let is_duplicate = are_same(&found.records, target) && !found.has_other_owner;
         Ok(match self.send(self.planner.claim(target), None).await? {
             (_, Outcome::Conflict) if is_duplicate => (None, Outcome::Duplicate),
             settled => settled,
@@ -116,24 +116,24 @@ impl OneName<'_> {
     }
 
     /// None if the records are not to be adopted.
-    async fn adopt(&mut self, found: &Found, target: &Records) -> Result<Option<Settled>, Error> {
-        let is_name = matches!(self.key, DnsKey::Name(_));
-        let own = match is_name {
-            true => adoptable_addresses(self.key, &found.records, self.wanted),
-            false => Some(target.clone()),
-        };
-        let Some(own) = own else {
-            return Ok(None);
-        };
+    async fn adopt(
+        &mut self,
+        adoptable: Adoptable,
+        found: &Found,
+        target: &Records,
+    ) -> Result<Option<Settled>, Error> {
         let questions = [DHCID, RecordType::TXT].map(|kind| (&self.planner.name, kind));
         let notes = match ask_all(self.connection, &questions).await? {
             Ok(notes) => notes,
             Err(refusal) => return Ok(Some((None, Outcome::Refused(refusal)))),
         };
-        // dhcpd puts no claim beside a PTR record.
-        let is_claimed = !is_name || notes.iter().any(is_claim);
-        let plan = self.planner.adopt(own, &found.records, &notes, target);
-        match plan.filter(|_| is_claimed) {
+        if !adoptable.is_allowed(notes.iter().any(is_claim)) {
+            return Ok(None);
+        }
+        match self
+            .planner
+            .adopt(adoptable.records, &found.records, &notes, target)
+        {
             Some(plan) => self.send(plan, None).await.map(Some),
             None => Ok(None),
         }

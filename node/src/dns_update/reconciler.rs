@@ -7,17 +7,17 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 use std::time::Duration;
 
+use hickory_proto::op::ResponseCode;
 use hickory_proto::rr::Name;
-use muster_storage::model::RecordValue;
 use muster_storage::state::DnsKey;
 use rand::seq::IndexedRandom as _;
 use tokio::time::Instant;
 
-use super::connection::{Connection, Error, Verdict};
-use super::handover::{claim_for, name_of_adoptable_ptr};
+use super::connection::{Connection, Error, TransferFailure, Verdict};
+use super::handover::{adoptable_records, claim_for};
 use super::markers::{Marker, Owner};
-use super::names::{self, Records, addresses, domain_of};
-use super::one_name::{Found, OneName, Settled, look_up};
+use super::names::{self, Records, addresses, domain_of, ptr_target};
+use super::one_name::{OneName, Settled, look_up};
 use super::plan::{Plan, Planner};
 use super::queue::Queue;
 use super::server_zone::{Outcome, ServerZone};
@@ -55,13 +55,6 @@ enum NameStanding {
     Foreign,
     /// It has sent only errors, which say nothing about the name.
     Unanswered,
-}
-
-fn ptr_target(records: &[RecordValue]) -> Option<DnsKey> {
-    match records {
-        [RecordValue::Ptr(name)] => Some(DnsKey::Name(name.as_str().into())),
-        _ => None,
-    }
 }
 
 impl Reconciler {
@@ -266,7 +259,7 @@ impl Reconciler {
             let only_gives_up = wanted.withdraws(key) || wanted.hands_back();
             return match only_gives_up {
                 // Without a transfer, only a query finds what an earlier task has published.
-                true => zone.transfer_refusal.is_none().then(Plan::default),
+                true => zone.transfer_failure.is_none().then(Plan::default),
                 false if target.is_empty() => Some(Plan::default()),
                 false => Some(planner.claim(&target)),
             };
@@ -359,8 +352,9 @@ impl Reconciler {
             Err(refusal) => return Ok((self.known_marker(key), Outcome::Refused(refusal))),
         };
         let target = self.target(key, found.marker.as_ref(), wanted);
-        let may_adopt =
-            wanted.adopts() && !target.is_empty() && self.may_adopt(key, &found, wanted);
+        let is_own_name = |name: &DnsKey| self.known_marker(name).is_some();
+        let adoptable = adoptable_records(key, &found.records, wanted, is_own_name)
+            .filter(|_| wanted.adopts() && !target.is_empty());
         let work = OneName {
             connection: &mut self.connection,
             apex,
@@ -368,14 +362,7 @@ impl Reconciler {
             planner: &planner,
             wanted,
         };
-        work.publish(&found, &target, may_adopt).await
-    }
-
-    /// A PTR record is adopted only after its name.
-    fn may_adopt(&self, key: &DnsKey, found: &Found, wanted: &Wanted) -> bool {
-        matches!(key, DnsKey::Name(_))
-            || name_of_adoptable_ptr(key, &found.records, wanted)
-                .is_some_and(|name| self.known_marker(&name).is_some())
+        work.publish(&found, &target, adoptable).await
     }
 
     fn known_marker(&self, key: &DnsKey) -> Option<Marker> {
@@ -384,11 +371,14 @@ impl Reconciler {
 
     fn settle(&mut self, apex: &Name, key: &DnsKey, (marker, outcome): Settled, wanted: &Wanted) {
         self.queue.remove(key);
-        // BIND takes no underscore in a host name. Nothing is missing if the host has its name with a hyphen.
+        // BIND answers REFUSED to an underscore in a host name. Nothing is missing if the host has its name with a
+        // hyphen. Other errors may pass, so those are tried again.
         let other_spelling = wanted.with_hyphens(key);
         let is_spare = other_spelling.is_some_and(|name| self.known_marker(&name).is_some());
         let outcome = match outcome {
-            Outcome::Refused(_) if is_spare && marker.is_none() => Outcome::Done,
+            Outcome::Refused(ResponseCode::Refused) if is_spare && marker.is_none() => {
+                Outcome::Done
+            }
             outcome => outcome,
         };
         // PTR records depend on whether the name is Muster's, also those of its former addresses.
@@ -425,9 +415,11 @@ impl Reconciler {
         status.without_zone = homeless
             .filter_map(|(domain, keys)| Unpublished::new(domain, keys, None))
             .collect();
-        status.without_transfer = zones()
-            .filter(|(_, zone)| zone.transfer_refusal.is_some())
-            .map(|(apex, _)| names::text(apex))
-            .collect();
+        let untransferred = |failure| {
+            let zones = zones().filter(|(_, zone)| zone.transfer_failure == Some(failure));
+            zones.map(|(apex, _)| names::text(apex)).collect()
+        };
+        status.without_transfer = untransferred(TransferFailure::Refused);
+        status.broken_transfers = untransferred(TransferFailure::Broken);
     }
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use muster_storage::state::DnsKey;
 use tokio::time::Instant;
 
-use super::connection::{Connection, Error, Refusal, Soa};
+use super::connection::{Connection, Error, Refusal, Soa, TransferFailure};
 use super::markers::{Marker, Owner};
 use super::names::addresses;
 use super::transfer::Transfer;
@@ -43,7 +43,7 @@ pub struct ServerZone {
     pub unknown: BTreeSet<DnsKey>,
     pub last_refusal: Option<Refusal>,
     /// Why the last transfer has failed.
-    pub transfer_refusal: Option<Refusal>,
+    pub transfer_failure: Option<TransferFailure>,
     /// The serial at the last transfer, and when the next one may be.
     transferred: (Option<u32>, Instant),
     /// When the keys that are not done may be tried again.
@@ -60,7 +60,7 @@ impl ServerZone {
             refused: BTreeSet::new(),
             unknown: BTreeSet::new(),
             last_refusal: None,
-            transfer_refusal: None,
+            transfer_failure: None,
             transferred: (None, Instant::now()),
             next_retry: Instant::now(),
         }
@@ -122,9 +122,9 @@ impl ServerZone {
             (last, next) if last == Some(serial) => Instant::now() >= next + SAME_SERIAL_PAUSE,
             (_, next) => Instant::now() >= next,
         };
-        if is_due || self.transfer_refusal.is_some() {
+        if is_due || self.transfer_failure.is_some() {
             let transfer = Transfer::of(connection, apex, owner, wanted).await?;
-            self.transfer_refusal = transfer.as_ref().err().copied();
+            self.transfer_failure = transfer.as_ref().err().copied();
             match transfer {
                 Ok(transfer) => {
                     self.transferred = (Some(serial), after(PAUSE_PER_RECORD, transfer.count));

@@ -39,8 +39,10 @@ pub struct ZoneStatus {
     pub unknown: Vec<Unpublished>,
     /// Those for which the server has no zone.
     pub without_zone: Vec<Unpublished>,
-    /// The zones of the server that it does not transfer.
+    /// The zones of the server that the key may not transfer.
     pub without_transfer: Vec<String>,
+    /// The zones whose transfer fails for another reason.
+    pub broken_transfers: Vec<String>,
 }
 
 /// Why nothing can be published.

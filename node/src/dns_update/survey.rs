@@ -10,8 +10,8 @@ use muster_storage::model::{ClientKey, Mac, PublishMode, RecordValue, Zone};
 use muster_storage::state::DnsKey;
 use muster_types::zones::{HandoverName, HandoverState, MissingRight, NameHandover};
 
-use super::connection::{Connection, Error, Verdict};
-use super::handover::{adoptable_addresses, dhcid, name_of_adoptable_ptr};
+use super::connection::{Connection, Error, TransferFailure, Verdict, is_about_permission};
+use super::handover::{adoptable_records, dhcid};
 use super::markers::{Owner, marker_name};
 use super::names::{self, DHCID, addresses, domain_of, owner_name};
 use super::plan::{Plan, delete};
@@ -25,17 +25,14 @@ const TRIAL_LABEL: &str = "muster-check";
 /// Asks the first server that takes updates. The error is a sentence for people.
 pub async fn of(cluster: &Cluster, zone: &Zone) -> Result<NameHandover, String> {
     let mut connection = worker::connection_for(cluster, zone)?;
-    let mut wanted = Wanted::default();
-    // This mode makes the table note the DHCP clients.
-    wanted.set_mode(PublishMode::HandBackKea);
-    wanted.set_adoption(true);
+    let mut wanted = Wanted::for_handover();
     reader::read_once(cluster, zone, &mut wanted).await;
     let owner = worker::owner_for(cluster, zone);
     let mut failures = Vec::new();
     for _ in zone.update_addresses() {
         let server = connection.server().map(|server| server.to_string());
         let server = server.unwrap_or_default();
-        let survey = Survey {
+        let survey = HandoverSurvey {
             connection: &mut connection,
             wanted: &wanted,
             owner: &owner,
@@ -54,7 +51,7 @@ pub async fn of(cluster: &Cluster, zone: &Zone) -> Result<NameHandover, String> 
     Err(failures.join("; "))
 }
 
-struct Survey<'a> {
+struct HandoverSurvey<'a> {
     connection: &'a mut Connection,
     wanted: &'a Wanted,
     owner: &'a Owner,
@@ -63,7 +60,7 @@ struct Survey<'a> {
     answer: NameHandover,
 }
 
-impl Survey<'_> {
+impl HandoverSurvey<'_> {
     async fn run(mut self, zone: &Zone) -> Result<NameHandover, Error> {
         self.connection.vet().await?;
         for (sample, apex) in self.server_zones(zone).await? {
@@ -79,7 +76,8 @@ impl Survey<'_> {
                 // Names move without their PTR records, and nobody must wait for those.
                 Ok(_) if is_reverse && !missing.is_empty() => {}
                 Ok(transfer) => self.compare(&transfer),
-                Err(_) => missing.push("transfer".to_owned()),
+                Err(TransferFailure::Refused) => missing.push("transfer".to_owned()),
+                Err(TransferFailure::Broken) => return Err(Error::BrokenTransfer(Box::new(apex))),
             }
             let missing = missing.into_iter().map(|right| MissingRight {
                 zone: names::text(&apex),
@@ -153,7 +151,12 @@ impl Survey<'_> {
             updates: vec![delete(&name, data)],
             ..Plan::default()
         };
-        Ok(self.connection.update(apex, &[plan]).await? == Verdict::Applied)
+        match self.connection.update(apex, &[plan]).await? {
+            Verdict::Refused(refusal) if !is_about_permission(refusal) => {
+                Err(Error::Answers(refusal))
+            }
+            verdict => Ok(verdict == Verdict::Applied),
+        }
     }
 
     fn compare(&mut self, transfer: &Transfer) {
@@ -188,14 +191,9 @@ impl Survey<'_> {
         if transfer.of_other_owners.contains(key) {
             return Some(HandoverState::Conflict);
         }
-        let is_adoptable = match key {
-            DnsKey::Name(_) => {
-                transfer.claims.contains_key(key)
-                    && adoptable_addresses(key, found, self.wanted).is_some()
-            }
-            DnsKey::Address(_) => name_of_adoptable_ptr(key, found, self.wanted)
-                .is_some_and(|name| self.own_names.contains(&name)),
-        };
+        let is_own_name = |name: &DnsKey| self.own_names.contains(name);
+        let is_adoptable = adoptable_records(key, found, self.wanted, is_own_name)
+            .is_some_and(|adoptable| adoptable.is_allowed(transfer.claims.contains_key(key)));
         let is_equal = transfer.has_wanted_records(key, self.wanted);
         match is_adoptable {
             true => Some(HandoverState::Adoptable),

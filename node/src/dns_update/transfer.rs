@@ -6,10 +6,10 @@ use hickory_proto::rr::{Name, Record, RecordType};
 use muster_storage::model::RecordValue;
 use muster_storage::state::DnsKey;
 
-use super::connection::{Connection, Error, Refusal};
+use super::connection::{Connection, Error, TransferFailure};
 use super::handover::is_claim;
 use super::markers::{Marker, Owner, is_marker, marked_name};
-use super::names::{key_of, value_of};
+use super::names::{are_same, key_of, value_of};
 use super::wanted::Wanted;
 
 /// What a zone transfer has shown.
@@ -34,7 +34,7 @@ impl Transfer {
         apex: &Name,
         owner: &Owner,
         wanted: &Wanted,
-    ) -> Result<Result<Self, Refusal>, Error> {
+    ) -> Result<Result<Self, TransferFailure>, Error> {
         let mut transfer = Self::default();
         let result = connection.transfer(apex, |record| transfer.take(&record, owner, wanted));
         Ok(result.await?.map(|()| transfer))
@@ -64,9 +64,7 @@ impl Transfer {
     /// Whether a key has exactly the records that Muster would make.
     pub fn has_wanted_records(&self, key: &DnsKey, wanted: &Wanted) -> bool {
         let both = self.records.get(key).zip(wanted.get(key));
-        both.is_some_and(|(found, wanted)| {
-            found.len() == wanted.len() && found.iter().all(|record| wanted.contains(record))
-        })
+        both.is_some_and(|(found, wanted)| are_same(found, wanted))
     }
 
     /// The names that a DHCP server has made for addresses in the zone's subnets, and that Muster does not know.

@@ -16,7 +16,7 @@ use muster_storage::{Change, State, Timestamp};
 use uuid::Uuid;
 
 use super::markers::NAME_MAX;
-use super::names::{Records, addresses};
+use super::names::{Records, addresses, ptr_target};
 
 /// The most addresses of one name. BIND refuses more records of one type.
 const RECORDS_MAX: usize = 100;
@@ -56,6 +56,15 @@ pub struct Wanted {
 }
 
 impl Wanted {
+    /// A table for a dry run, which asks both what could be adopted and what could be handed back.
+    pub fn for_handover() -> Self {
+        Self {
+            mode: PublishMode::HandBackKea,
+            adopts: true,
+            ..Self::default()
+        }
+    }
+
     /// None if the key should have no records.
     pub fn get(&self, key: &DnsKey) -> Option<&Records> {
         self.records.get(key).filter(|_| !self.withdraws(key))
@@ -335,11 +344,10 @@ impl Wanted {
             }
             self.names_by_address
                 .extend(addresses(&records).map(|address| (address, name.clone())));
-            self.touched.extend(
-                addresses(&known)
-                    .chain(addresses(&records))
-                    .map(DnsKey::Address),
-            );
+            // A client that takes the spelling with hyphens from a machine changes all PTR records of that machine.
+            self.touched.extend(self.addresses_of(&key));
+            self.touched
+                .extend(addresses(&records).map(DnsKey::Address));
         }
         match records.is_empty() {
             true => self.records.remove(&key),
@@ -358,13 +366,13 @@ impl Wanted {
         new: &[RecordValue],
     ) {
         let entry = |name: &str| (with_os_label(name).into(), address);
-        if let [RecordValue::Ptr(name)] = old {
-            self.addresses_by_host.remove(&entry(name));
+        if let Some(DnsKey::Name(name)) = ptr_target(old) {
+            self.addresses_by_host.remove(&entry(&name));
         }
-        if let [RecordValue::Ptr(name)] = new
-            && state.has_host_named(zone, name)
+        if let Some(DnsKey::Name(name)) = ptr_target(new)
+            && state.has_host_named(zone, &name)
         {
-            self.addresses_by_host.insert(entry(name));
+            self.addresses_by_host.insert(entry(&name));
         }
     }
 

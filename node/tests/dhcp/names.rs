@@ -628,3 +628,30 @@ fn a_machine_with_an_underscore_also_has_the_name_of_its_os() {
         "{warnings}"
     );
 }
+
+#[test]
+fn the_name_of_a_machines_os_takes_none_from_a_client_or_a_wildcard() {
+    let site = "
+- {kind: zone, name: lab.example, records: [{name: '*', value: 10.77.0.8}]}
+- {kind: machine, name: gpu_01, macs: ['52:54:00:00:01:01']}
+- {kind: machine, name: off_1, macs: ['52:54:00:00:01:02']}
+- {kind: reservation, address: 10.77.0.51, mac: '52:54:00:00:01:01'}
+";
+    let mut world = World::of(site);
+    let leased = lease_as(&mut world, MAC, "gpu-01");
+    check(
+        &world,
+        &[
+            ("off-1.lab.example A", "10.77.0.8"),
+            ("gpu-01.lab.example A", &leased.to_string()),
+            (&leased.to_string(), "gpu-01.lab.example."),
+            ("10.77.0.51", "gpu_01.lab.example."),
+        ],
+    );
+    let machine = world.state.machine_record("gpu_01").unwrap();
+    let warnings = world.state.name_warnings(&machine.object).concat();
+    assert!(warnings.contains("the DHCP client at"), "{warnings}");
+
+    world.answer(&release(MAC, leased)).unwrap();
+    check(&world, &[("gpu-01.lab.example A", "10.77.0.51")]);
+}

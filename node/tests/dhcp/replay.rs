@@ -216,16 +216,11 @@ fn swallow(world: &World, bytes: &[u8], boot_server: bool) {
             }
             Action::Propose(command) => {
                 let mut state = world.state.clone();
-                let proposal = muster_storage::Proposal {
-                    request: muster_storage::RequestId(uuid::Uuid::nil()),
-                    actor: muster_storage::Actor("test".to_owned()),
-                    origin: None,
-                    if_match: None,
-                    overridden: Vec::new(),
-                    tenant_network: false,
-                    remember: None,
+                let proposal = muster_storage::Proposal::new(
+                    muster_storage::RequestId(uuid::Uuid::nil()),
+                    muster_storage::Actor("test".to_owned()),
                     command,
-                };
+                );
                 let entry = muster_storage::Entry {
                     at: world.now,
                     proposals: vec![proposal],

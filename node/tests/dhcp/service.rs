@@ -46,16 +46,11 @@ fn connect(client_thread: nix::unistd::Pid) {
 
 async fn propose(cluster: &Cluster, command: Command) {
     let outcome = cluster
-        .propose(Proposal {
-            request: RequestId(uuid::Uuid::new_v4()),
-            actor: Actor("test".to_owned()),
-            origin: None,
-            if_match: None,
-            overridden: Vec::new(),
-            tenant_network: false,
-            remember: None,
+        .propose(Proposal::new(
+            RequestId(uuid::Uuid::new_v4()),
+            Actor("test".to_owned()),
             command,
-        })
+        ))
         .await
         .unwrap();
     assert!(outcome.result.is_ok(), "{outcome:?}");

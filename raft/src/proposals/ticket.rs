@@ -110,16 +110,11 @@ pub fn settle(tickets: Vec<Ticket>, results: Vec<Result<Outcome, Why>>) {
 /// Encodes the proposals of all tickets as one entry. The tickets keep their proposals.
 pub fn encode(at: Timestamp, tickets: &mut [Ticket]) -> Result<Bytes, schema::Corrupt> {
     let take = |ticket: &mut Ticket| {
-        let spare = Proposal {
-            request: ticket.proposal.request,
-            actor: ticket.proposal.actor.clone(),
-            origin: None,
-            if_match: None,
-            overridden: Vec::new(),
-            tenant_network: false,
-            remember: None,
-            command: Command::Expire,
-        };
+        let spare = Proposal::new(
+            ticket.proposal.request,
+            ticket.proposal.actor.clone(),
+            Command::Expire,
+        );
         std::mem::replace(&mut ticket.proposal, spare)
     };
     let entry = Entry {

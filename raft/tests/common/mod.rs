@@ -40,16 +40,7 @@ pub fn found() -> Start {
 }
 
 pub fn proposal(command: Command) -> Proposal {
-    Proposal {
-        request: RequestId(Uuid::new_v4()),
-        actor: Actor("test".into()),
-        origin: None,
-        if_match: None,
-        overridden: Vec::new(),
-        tenant_network: false,
-        remember: None,
-        command,
-    }
+    Proposal::new(RequestId(Uuid::new_v4()), Actor("test".into()), command)
 }
 
 pub fn put(name: &str) -> Proposal {

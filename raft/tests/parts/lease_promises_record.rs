@@ -55,16 +55,11 @@ impl Node {
         self.index += 1;
         let entry = Entry {
             at: self.time,
-            proposals: vec![Proposal {
-                request: RequestId(Uuid::from_u128(self.index.into())),
-                actor: Actor("test".into()),
-                origin: None,
-                if_match: None,
-                overridden: Vec::new(),
-                tenant_network: false,
-                remember: None,
+            proposals: vec![Proposal::new(
+                RequestId(Uuid::from_u128(self.index.into())),
+                Actor("test".into()),
                 command,
-            }],
+            )],
         };
         let outcomes = self.state.apply(Revision::new(self.index, 0), &entry);
         assert!(outcomes.iter().all(|(outcome, _)| outcome.result.is_ok()));

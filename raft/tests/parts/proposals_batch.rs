@@ -7,16 +7,7 @@ use tokio::sync::mpsc;
 use uuid::Uuid;
 
 fn ticket(bytes: usize, command: Command) -> Ticket {
-    let proposal = Proposal {
-        request: RequestId(Uuid::nil()),
-        actor: Actor("test".into()),
-        origin: None,
-        if_match: None,
-        overridden: Vec::new(),
-        tenant_network: false,
-        remember: None,
-        command,
-    };
+    let proposal = Proposal::new(RequestId(Uuid::nil()), Actor("test".into()), command);
     Ticket::new(proposal, bytes).0
 }
 

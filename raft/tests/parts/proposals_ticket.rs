@@ -6,16 +6,11 @@ use uuid::Uuid;
 
 #[test]
 fn octets_are_those_of_the_encoding() {
-    let proposal = Proposal {
-        request: RequestId(Uuid::nil()),
-        actor: Actor("test".into()),
-        origin: None,
-        if_match: None,
-        overridden: Vec::new(),
-        tenant_network: false,
-        remember: None,
-        command: Command::RevokeJoinTokens,
-    };
+    let proposal = Proposal::new(
+        RequestId(Uuid::nil()),
+        Actor("test".into()),
+        Command::RevokeJoinTokens,
+    );
     let encoded = rmp_serde::to_vec_named(&proposal).unwrap();
     assert_eq!(octets(&proposal).unwrap(), encoded.len());
 }

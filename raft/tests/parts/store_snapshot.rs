@@ -19,19 +19,14 @@ use tempfile::TempDir;
 
 fn put(name: &str) -> Proposal {
     let profile = serde_json::from_value(serde_json::json!({ "name": name })).unwrap();
-    Proposal {
-        request: RequestId(uuid::Uuid::new_v4()),
-        actor: Actor("test".into()),
-        origin: None,
-        if_match: None,
-        overridden: Vec::new(),
-        tenant_network: false,
-        remember: None,
-        command: Command::Put {
+    Proposal::new(
+        RequestId(uuid::Uuid::new_v4()),
+        Actor("test".into()),
+        Command::Put {
             object: Object::Profile(profile),
             mode: PutMode::Apply,
         },
-    }
+    )
 }
 
 /// Rows of a state in which some profiles were put, as a node writes them.

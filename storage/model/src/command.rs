@@ -65,6 +65,22 @@ pub struct Proposal {
     pub command: Command,
 }
 
+impl Proposal {
+    /// A proposal without conditions, whose outcome is not remembered.
+    pub fn new(request: RequestId, actor: Actor, command: Command) -> Self {
+        Self {
+            request,
+            actor,
+            origin: None,
+            if_match: None,
+            remember: None,
+            overridden: Vec::new(),
+            tenant_network: false,
+            command,
+        }
+    }
+}
+
 /// How long the cluster remembers the outcome of a proposal. It does not remember a proposal that was refused:
 /// that one changed nothing, and can be tried again.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

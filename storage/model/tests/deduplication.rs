@@ -53,21 +53,19 @@ impl Log {
 
 fn put(number: u128, remember: Option<Remember>, contents: &str) -> Proposal {
     Proposal {
-        request: RequestId(Uuid::from_u128(number)),
-        actor: Actor("tester".into()),
-        origin: None,
-        if_match: None,
-        overridden: Vec::new(),
-        tenant_network: false,
         remember,
-        command: Command::Put {
-            object: Object::Template(Template {
-                name: "t".into(),
-                contents: contents.into(),
-                ..Template::default()
-            }),
-            mode: PutMode::Apply,
-        },
+        ..Proposal::new(
+            RequestId(Uuid::from_u128(number)),
+            Actor("tester".into()),
+            Command::Put {
+                object: Object::Template(Template {
+                    name: "t".into(),
+                    contents: contents.into(),
+                    ..Template::default()
+                }),
+                mode: PutMode::Apply,
+            },
+        )
     }
 }
 

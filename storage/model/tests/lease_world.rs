@@ -52,16 +52,11 @@ impl World {
     pub fn apply(&mut self, command: Command) -> Outcome {
         let entry = Entry {
             at: self.now,
-            proposals: vec![Proposal {
-                request: RequestId(uuid::Uuid::nil()),
-                actor: Actor("test".to_owned()),
-                origin: None,
-                if_match: None,
-                overridden: Vec::new(),
-                tenant_network: false,
-                remember: None,
+            proposals: vec![Proposal::new(
+                RequestId(uuid::Uuid::nil()),
+                Actor("test".to_owned()),
                 command,
-            }],
+            )],
         };
         let revision = Revision::new(self.entries.len() as u64 + 1, 0);
         let (outcome, _) = self.state.apply(revision, &entry).remove(0);

@@ -32,14 +32,8 @@ impl Log {
     fn batch(&mut self, commands: Vec<(Option<Revision>, Command)>) -> Vec<Outcome> {
         self.index += 1;
         let proposals = commands.into_iter().map(|(if_match, command)| Proposal {
-            request: RequestId(Uuid::nil()),
-            actor: Actor("tester".into()),
-            origin: None,
             if_match,
-            overridden: Vec::new(),
-            tenant_network: false,
-            remember: None,
-            command,
+            ..Proposal::new(RequestId(Uuid::nil()), Actor("tester".into()), command)
         });
         let entry = Entry {
             at: Timestamp(1_000_000 + self.index * 1000),

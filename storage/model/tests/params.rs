@@ -25,16 +25,11 @@ impl Log {
         self.index += 1;
         let entry = Entry {
             at: Timestamp(1_000_000),
-            proposals: vec![Proposal {
-                request: RequestId(Uuid::nil()),
-                actor: Actor("tester".into()),
-                origin: None,
-                if_match: None,
-                overridden: Vec::new(),
-                tenant_network: false,
-                remember: None,
+            proposals: vec![Proposal::new(
+                RequestId(Uuid::nil()),
+                Actor("tester".into()),
                 command,
-            }],
+            )],
         };
         let outcome = self
             .state

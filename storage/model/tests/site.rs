@@ -54,16 +54,11 @@ impl Site {
 pub fn entry(at: Timestamp, command: Command) -> Entry {
     Entry {
         at,
-        proposals: vec![Proposal {
-            request: RequestId(Uuid::nil()),
-            actor: Actor("test".into()),
-            origin: None,
-            if_match: None,
-            overridden: Vec::new(),
-            tenant_network: false,
-            remember: None,
+        proposals: vec![Proposal::new(
+            RequestId(Uuid::nil()),
+            Actor("test".into()),
             command,
-        }],
+        )],
     }
 }
 

@@ -152,16 +152,7 @@ impl Api {
     }
 
     pub async fn propose_as(&self, actor: &str, command: Command) {
-        let proposal = Proposal {
-            request: RequestId(Uuid::new_v4()),
-            actor: Actor(actor.to_owned()),
-            origin: None,
-            if_match: None,
-            overridden: Vec::new(),
-            tenant_network: false,
-            remember: None,
-            command,
-        };
+        let proposal = Proposal::new(RequestId(Uuid::new_v4()), Actor(actor.to_owned()), command);
         let outcome = self.cluster.propose(proposal).await.unwrap();
         outcome.result.unwrap();
         self.cluster.applied(outcome.revision).await;

@@ -7,7 +7,7 @@ use std::process::Command;
 
 use anyhow::Result;
 
-use super::{ADMIN_SECRET, Grant, Make, SECRET};
+use super::{ADMIN_SECRET, DnsProduct, KeyPolicy, SECRET};
 use crate::lab::{Host, run};
 
 const EMPTY_ZONE: &str =
@@ -16,17 +16,17 @@ const EMPTY_ZONE: &str =
 const PDNS_SCHEMA: &str = "/usr/share/pdns-backend-sqlite3/schema/schema.sqlite3.sql";
 
 /// What a server is started with.
-pub(super) struct Config<'a> {
+pub(super) struct DnsServerConfig<'a> {
     pub host: &'a Host,
     pub dir: &'a Path,
     pub address: Ipv4Addr,
     pub algorithm: &'a str,
-    pub zones: &'a [(&'a str, Grant)],
+    pub zones: &'a [(&'a str, KeyPolicy)],
 }
 
-impl Config<'_> {
+impl DnsServerConfig<'_> {
     /// Returns the command that runs the server in the foreground.
-    pub fn write(&self, make: Make) -> Result<Command> {
+    pub fn write(&self, make: DnsProduct) -> Result<Command> {
         let mut new_zones = Vec::new();
         for (zone, _) in self.zones {
             if !self.dir.join(zone).exists() {
@@ -35,9 +35,9 @@ impl Config<'_> {
             }
         }
         match make {
-            Make::Bind => self.bind(),
-            Make::Knot => self.knot(),
-            Make::PowerDns => self.power_dns(&new_zones),
+            DnsProduct::Bind => self.bind(),
+            DnsProduct::Knot => self.knot(),
+            DnsProduct::PowerDns => self.power_dns(&new_zones),
         }
     }
 

@@ -14,7 +14,7 @@ use dhcproto::v4::DhcpOption;
 use muster_chaos::clients::dhcp::{Client, Port};
 use muster_chaos::lab::cluster::Cluster;
 use muster_chaos::lab::daemon::Daemon;
-use muster_chaos::lab::dns_server::{self, DnsServer, Make, NO_TRANSFERS, OPEN, READ_ONLY};
+use muster_chaos::lab::dns_server::{self, DnsProduct, DnsServer, NO_TRANSFERS, OPEN, READ_ONLY};
 use muster_chaos::lab::ipv6::{self, Families};
 use muster_chaos::lab::{Lab, content, wait_until};
 
@@ -24,12 +24,12 @@ use crate::{MAC, TIMEOUT, with_logs};
 macro_rules! with_each_make {
     ($($story:ident)*) => {$(
         mod $story {
-            use muster_chaos::lab::dns_server::Make;
+            use muster_chaos::lab::dns_server::DnsProduct;
 
             cases! {
-                bind: super::$story(Make::Bind);
-                knot: super::$story(Make::Knot);
-                power_dns: super::$story(Make::PowerDns);
+                bind: super::$story(DnsProduct::Bind);
+                knot: super::$story(DnsProduct::Knot);
+                power_dns: super::$story(DnsProduct::PowerDns);
             }
         }
     )*};
@@ -169,7 +169,7 @@ fn metric(cluster: &Cluster, name: &str, is_right: impl Fn(f64) -> bool) -> Resu
 }
 
 fn the_records_are_right_after_leases_a_rename_an_expiry_a_restart_and_a_killed_leader(
-    make: Make,
+    make: DnsProduct,
 ) -> Result<()> {
     let cluster = Cluster::found_in(Lab::with(Families::Both)?, 3)?;
     with_logs(&cluster, || {
@@ -287,7 +287,7 @@ fn the_records_are_right_after_leases_a_rename_an_expiry_a_restart_and_a_killed_
     })
 }
 
-fn what_others_write_at_a_published_name_stays_as_it_is(make: Make) -> Result<()> {
+fn what_others_write_at_a_published_name_stays_as_it_is(make: DnsProduct) -> Result<()> {
     let cluster = Cluster::found(1)?;
     with_logs(&cluster, || {
         let zones = [FORWARD, REVERSE];
@@ -378,7 +378,9 @@ fn what_others_write_at_a_published_name_stays_as_it_is(make: Make) -> Result<()
     })
 }
 
-fn publishing_returns_to_the_primary_from_a_server_that_takes_no_updates(make: Make) -> Result<()> {
+fn publishing_returns_to_the_primary_from_a_server_that_takes_no_updates(
+    make: DnsProduct,
+) -> Result<()> {
     let cluster = Cluster::found(1)?;
     with_logs(&cluster, || {
         let zones = [FORWARD, REVERSE];
@@ -414,7 +416,7 @@ fn pause(cluster: &Cluster) -> Result<()> {
 }
 
 fn names_below_a_wildcard_alias_are_published_and_withdrawn_without_transfers(
-    make: Make,
+    make: DnsProduct,
 ) -> Result<()> {
     let cluster = Cluster::found(1)?;
     with_logs(&cluster, || {
@@ -447,7 +449,7 @@ fn names_below_a_wildcard_alias_are_published_and_withdrawn_without_transfers(
     })
 }
 
-fn the_same_record_of_another_cluster_is_a_conflict(make: Make) -> Result<()> {
+fn the_same_record_of_another_cluster_is_a_conflict(make: DnsProduct) -> Result<()> {
     let cluster = Cluster::found(1)?;
     with_logs(&cluster, || {
         let zones = [FORWARD, REVERSE];
@@ -491,7 +493,7 @@ fn a_restored_cluster_owns_its_records_and_sends_only_what_has_changed() -> Resu
     const HOSTS: u32 = 1000;
     let cluster = Cluster::found(1)?;
     with_logs(&cluster, || {
-        let mut server = DnsServer::new(cluster.lab(), Make::Bind)?;
+        let mut server = DnsServer::new(cluster.lab(), DnsProduct::Bind)?;
         let (zones, node) = ([FORWARD, REVERSE], cluster.node(0));
         let config = zones.map(|zone| (zone, OPEN));
         server.start("hmac-sha256", &config)?;
@@ -554,7 +556,7 @@ fn a_restored_cluster_owns_its_records_and_sends_only_what_has_changed() -> Resu
     })
 }
 
-fn a_machine_has_its_primary_address_and_the_name_of_its_os(make: Make) -> Result<()> {
+fn a_machine_has_its_primary_address_and_the_name_of_its_os(make: DnsProduct) -> Result<()> {
     let cluster = Cluster::found(1)?;
     with_logs(&cluster, || {
         let zones = [FORWARD, REVERSE];
@@ -574,7 +576,7 @@ fn a_machine_has_its_primary_address_and_the_name_of_its_os(make: Make) -> Resul
         let mut records = host("gpu-01", [10, 77, 0, 21]);
         records.push("21.1.77.10.in-addr.arpa. 60 PTR gpu-01.lab.example.org.".to_owned());
         // BIND takes no underscore in a host name.
-        if make != Make::Bind {
+        if make != DnsProduct::Bind {
             records.push("gpu_01.lab.example.org. 60 A 10.77.0.21".to_owned());
         }
         expect(&server, &zones, "the machine", &[&records])?;
@@ -597,7 +599,7 @@ mod long {
     with_each_make!(ten_thousand_hosts_are_published);
 
     /// The time is printed for the performance page.
-    fn ten_thousand_hosts_are_published(make: Make) -> Result<()> {
+    fn ten_thousand_hosts_are_published(make: DnsProduct) -> Result<()> {
         const HOSTS: u32 = 10_000;
         let cluster = Cluster::found(3)?;
         with_logs(&cluster, || {

@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use clap::{Args, ValueEnum};
 use muster_client::Call;
-use muster_model::PublishMode;
+use muster_model::{PublishMode, Zone};
 use muster_types::objects::{PATCH_OBJECT, PatchBody};
 use muster_types::values::to_json;
 use muster_types::zones::{GET_NAME_HANDOVER, HandoverState, NameHandover};
@@ -22,7 +22,7 @@ const STALL_MAX: Duration = Duration::from_secs(120);
 
 /// The zone of a handover.
 #[derive(Debug, Args)]
-pub struct Target {
+pub struct HandoverArgs {
     /// Name of the zone.
     #[arg(value_name = "ZONE")]
     key: String,
@@ -42,12 +42,12 @@ pub enum OldServer {
 
 /// Which way the names go.
 #[derive(Clone, Copy)]
-enum Direction {
+enum HandoverDirection {
     ToMuster,
     Back,
 }
 
-impl Direction {
+impl HandoverDirection {
     /// How many names and PTR records still have to move.
     fn pending(self, handover: &NameHandover) -> usize {
         match self {
@@ -107,23 +107,24 @@ impl Direction {
     }
 }
 
-pub async fn adopt(context: &Context, target: &Target) -> Result<(), Error> {
-    let handover = target.check(context, Direction::ToMuster).await?;
-    if target.dry_run {
+pub async fn adopt(context: &Context, args: &HandoverArgs) -> Result<(), Error> {
+    let handover = args.check(context, HandoverDirection::ToMuster).await?;
+    if args.dry_run {
         return Ok(());
     }
-    let zone = target.patch(context, json!({"adopt_names": true})).await?;
+    let zone = args.patch(context, json!({"adopt_names": true})).await?;
     let mode: Option<PublishMode> = crate::requests::read(&zone["publish"])?;
     if !matches!(mode, None | Some(PublishMode::All | PublishMode::Forward)) {
         let text = "Muster will adopt the names as soon as the zone publishes. Run this again then, to wait for that.";
         return tell(context, text);
     }
-    target.wait(context, Direction::ToMuster, &handover).await
+    args.wait(context, HandoverDirection::ToMuster, &handover)
+        .await
 }
 
-pub async fn hand_back(context: &Context, target: &Target, to: OldServer) -> Result<(), Error> {
-    let handover = target.check(context, Direction::Back).await?;
-    if target.dry_run {
+pub async fn hand_back(context: &Context, args: &HandoverArgs, to: OldServer) -> Result<(), Error> {
+    let handover = args.check(context, HandoverDirection::Back).await?;
+    if args.dry_run {
         return Ok(());
     }
     let mode = match to {
@@ -132,11 +133,11 @@ pub async fn hand_back(context: &Context, target: &Target, to: OldServer) -> Res
     };
     // Otherwise a site file that still says `publish: all` would take the names again.
     let fields = json!({"publish": mode, "adopt_names": false});
-    target.patch(context, fields).await?;
-    target.wait(context, Direction::Back, &handover).await
+    args.patch(context, fields).await?;
+    args.wait(context, HandoverDirection::Back, &handover).await
 }
 
-impl Target {
+impl HandoverArgs {
     async fn compare(&self, context: &Context) -> Result<NameHandover, Error> {
         let call = Call::to(&GET_NAME_HANDOVER, &[self.key.as_str()]).newer();
         Ok(context
@@ -146,7 +147,11 @@ impl Target {
     }
 
     /// Prints the names, and fails if the key lacks a right.
-    async fn check(&self, context: &Context, direction: Direction) -> Result<NameHandover, Error> {
+    async fn check(
+        &self,
+        context: &Context,
+        direction: HandoverDirection,
+    ) -> Result<NameHandover, Error> {
         let mut handover = self.compare(context).await?;
         handover.items.retain(|item| direction.lists(&item.state));
         if context.printer.for_programs() && !context.printer.is_sheet() {
@@ -166,7 +171,7 @@ impl Target {
     }
 
     async fn patch(&self, context: &Context, fields: Value) -> Result<Value, Error> {
-        let key = self.key.trim_end_matches('.').to_ascii_lowercase();
+        let key = Zone::key_for(&self.key);
         let call = Call::to(&PATCH_OBJECT, &["zones", &key]).body(&PatchBody(fields));
         Ok(context.client.json(call).await?)
     }
@@ -174,7 +179,7 @@ impl Target {
     async fn wait(
         &self,
         context: &Context,
-        direction: Direction,
+        direction: HandoverDirection,
         first: &NameHandover,
     ) -> Result<(), Error> {
         let (mut last, mut moved_at) = (first.clone(), Instant::now());

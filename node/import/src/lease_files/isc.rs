@@ -9,6 +9,7 @@ use jiff::civil::DateTime;
 use jiff::tz::Offset;
 use muster_model::Octets;
 use muster_model::command::OldLease;
+use muster_model::state::first_label;
 
 use super::{
     DECLINED, IPV6, Record, Records, address, mac, octets, plain_hostname, quoted, seconds,
@@ -216,10 +217,6 @@ impl Block<'_> {
                 _ => None,
             })
     }
-}
-
-fn first_label(name: &str) -> &str {
-    name.split('.').next().unwrap_or(name)
 }
 
 /// Takes what one statement says about a lease. Most say nothing that Muster keeps.

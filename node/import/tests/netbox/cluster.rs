@@ -110,16 +110,11 @@ impl Cluster {
         self.entries += 1;
         let entry = Entry {
             at: NOW,
-            proposals: vec![Proposal {
-                request: RequestId(uuid::Uuid::nil()),
-                actor: Actor("sync".to_owned()),
-                origin: None,
-                if_match: None,
-                remember: None,
-                overridden: Vec::new(),
-                tenant_network: false,
+            proposals: vec![Proposal::new(
+                RequestId(uuid::Uuid::nil()),
+                Actor("sync".to_owned()),
                 command,
-            }],
+            )],
         };
         let revision = Revision::new(self.entries, 0);
         let (outcome, changes) = self.state.apply(revision, &entry).remove(0);

@@ -9,6 +9,9 @@ const CHECK: &str = "dns-updates";
 /// A longer delay is reported, although the server answers.
 const DELAY_SECS_MAX: u64 = 60;
 
+/// What it means that a zone is not transferred.
+const WITHOUT_TRANSFER: &str = "updates work, but the records of names that ended during a pause or before a change of the leader stay, also after `publish: withdraw`";
+
 /// The findings about one zone that publishes.
 pub fn findings(status: &ZoneStatus) -> Vec<Finding> {
     let mut findings = Vec::new();
@@ -24,6 +27,8 @@ pub fn findings(status: &ZoneStatus) -> Vec<Finding> {
     findings.extend(status.without_zone.iter().take(MANY).map(without_zone));
     let untransferred = status.without_transfer.iter().take(MANY);
     findings.extend(untransferred.map(|apex| without_transfer(apex)));
+    let broken = status.broken_transfers.iter().take(MANY);
+    findings.extend(broken.map(|apex| broken_transfer(apex)));
     let about_zone = |finding: Finding| Finding {
         finding: format!("zone `{}`: {}", status.zone, finding.finding),
         ..finding.about("zone", &status.zone)
@@ -149,8 +154,18 @@ fn without_transfer(apex: &str) -> Finding {
         Severity::Warning,
         CHECK,
         format!("the DNS server does not transfer {apex} to Muster"),
-        "updates work, but the records of names that ended during a pause or before a change of the leader stay, also after `publish: withdraw`",
+        WITHOUT_TRANSFER,
         "allow the key to transfer the zone: `allow-transfer` in BIND, `action: transfer` in Knot, `TSIG-ALLOW-AXFR` in PowerDNS",
+    )
+}
+
+fn broken_transfer(apex: &str) -> Finding {
+    found(
+        Severity::Warning,
+        CHECK,
+        format!("the transfer of {apex} from the DNS server breaks off"),
+        WITHOUT_TRANSFER,
+        "read the server's log, and look for a firewall between it and the leader that cuts off zone transfers",
     )
 }
 

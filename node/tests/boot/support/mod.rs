@@ -195,16 +195,7 @@ async fn propose(cluster: &Cluster, command: Command) -> Outcome {
 }
 
 pub async fn propose_as(cluster: &Cluster, actor: &str, command: Command) -> Outcome {
-    let proposal = Proposal {
-        request: RequestId(Uuid::new_v4()),
-        actor: Actor(actor.to_owned()),
-        origin: None,
-        if_match: None,
-        overridden: Vec::new(),
-        tenant_network: false,
-        remember: None,
-        command,
-    };
+    let proposal = Proposal::new(RequestId(Uuid::new_v4()), Actor(actor.to_owned()), command);
     let outcome = cluster.propose(proposal).await.unwrap();
     assert!(outcome.result.is_ok(), "{outcome:?}");
     outcome

@@ -70,16 +70,11 @@ pub fn subnet() -> Subnet {
 }
 
 fn proposal(command: Command) -> Proposal {
-    Proposal {
-        request: RequestId(uuid::Uuid::nil()),
-        actor: Actor("test".to_owned()),
-        origin: None,
-        if_match: None,
-        overridden: Vec::new(),
-        tenant_network: false,
-        remember: None,
+    Proposal::new(
+        RequestId(uuid::Uuid::nil()),
+        Actor("test".to_owned()),
         command,
-    }
+    )
 }
 
 fn member(name: &str, address: Ipv4Addr, max_schema: u16) -> Member {

@@ -269,6 +269,11 @@ impl Zone {
     /// The most names that are looked up for one query. Each alias leads to one more.
     pub const ALIASES_MAX: usize = 8;
 
+    /// The key of the zone that a person means, who may write capitals or a dot at the end.
+    pub fn key_for(written: &str) -> String {
+        written.trim_end_matches('.').to_ascii_lowercase()
+    }
+
     /// How long resolvers may keep an answer, in seconds.
     pub fn ttl(&self) -> u32 {
         self.ttl_secs.unwrap_or(60)

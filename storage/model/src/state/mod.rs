@@ -42,7 +42,7 @@ pub use dhcp::offer::{Claim, Grant, Offer, PoolUsage};
 pub use dhcp::ports::TakenPort;
 pub use dhcp::without_quorum::{BlockedAddress, LEASE_WITHOUT_QUORUM_SECS, RemovedNode};
 pub use discovery::{DISCOVERED_MAX, DISCOVERED_PER_MINUTE, DISCOVERY, Judgement, MachineMatch};
-pub use dns::host_names::{os_host_name, with_os_label};
+pub use dns::host_names::{first_label, os_host_name, with_os_label};
 pub use dns::published::{DnsClient, DnsKey};
 pub use dns::zone_names::{ListedName, NameOwner, NameSource};
 pub use dns::zones::parents;

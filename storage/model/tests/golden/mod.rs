@@ -65,14 +65,12 @@ fn entries() -> Vec<(&'static str, Entry)> {
         .map(|((name, command), number)| {
             assert_eq!(name, name_of(&command));
             let proposal = Proposal {
-                request: RequestId(Uuid::from_u128(u128::from(number))),
-                actor: Actor("admin".into()),
-                origin: None,
-                if_match: None,
-                overridden: Vec::new(),
-                tenant_network: false,
                 remember: remember(name),
-                command,
+                ..Proposal::new(
+                    RequestId(Uuid::from_u128(u128::from(number))),
+                    Actor("admin".into()),
+                    command,
+                )
             };
             let entry = Entry {
                 at: Timestamp(1_800_000_000_000 + number * 1000),
@@ -137,16 +135,7 @@ fn what_schema_2_has_more_has_frozen_entries() {
         sent: Some(Timestamp(1_800_000_000_000)),
     };
     let samples = [put, label, release].map(|command| {
-        let proposal = Proposal {
-            request: RequestId(Uuid::nil()),
-            actor: Actor("test".into()),
-            origin: None,
-            if_match: None,
-            overridden: Vec::new(),
-            tenant_network: false,
-            remember: None,
-            command,
-        };
+        let proposal = Proposal::new(RequestId(Uuid::nil()), Actor("test".into()), command);
         let entry = Entry {
             at: Timestamp(1_800_000_000_000),
             proposals: vec![proposal],

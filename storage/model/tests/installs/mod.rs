@@ -74,16 +74,9 @@ impl World {
     /// All in one entry.
     fn batch(&mut self, commands: Vec<Command>) -> Vec<Outcome> {
         self.index += 1;
-        let proposals = commands.into_iter().map(|command| Proposal {
-            request: RequestId(Uuid::nil()),
-            actor: Actor("tester".into()),
-            origin: None,
-            if_match: None,
-            overridden: Vec::new(),
-            tenant_network: false,
-            remember: None,
-            command,
-        });
+        let proposals = commands
+            .into_iter()
+            .map(|command| Proposal::new(RequestId(Uuid::nil()), Actor("tester".into()), command));
         let entry = Entry {
             at: self.now,
             proposals: proposals.collect(),

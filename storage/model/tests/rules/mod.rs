@@ -67,14 +67,14 @@ fn run(cases: Vec<Case>, mut show: impl FnMut(usize, &Entry, String)) -> State {
         let (actor, origin) = case.by.unwrap_or(("admin", Value::Null));
         let command = from_value(completed(&state, case.command));
         let proposals = vec![Proposal {
-            request: RequestId(Uuid::from_u128(number as u128)),
-            actor: Actor(actor.into()),
             origin: from_value(origin).unwrap(),
             if_match: case.if_match.map(Revision),
             overridden: from_value(case.overridden.into()).unwrap(),
-            tenant_network: false,
-            remember: None,
-            command: command.unwrap_or_else(|why| panic!("entry {number}: {why}")),
+            ..Proposal::new(
+                RequestId(Uuid::from_u128(number as u128)),
+                Actor(actor.into()),
+                command.unwrap_or_else(|why| panic!("entry {number}: {why}")),
+            )
         }];
         let entry = Entry { at, proposals };
         let result = apply(&mut state, &entry);

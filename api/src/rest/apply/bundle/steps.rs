@@ -98,14 +98,12 @@ pub fn try_out(
         // The real write refuses what is protected, and says why.
         let risks = copy.state().risks(&command, &caller.access.actor);
         let proposal = Proposal {
-            request: RequestId(Uuid::new_v4()),
-            actor: caller.access.actor.clone(),
-            origin: None,
-            if_match: None,
             overridden: risks.iter().map(|risk| risk.machine).collect(),
-            tenant_network: false,
-            remember: None,
-            command,
+            ..Proposal::new(
+                RequestId(Uuid::new_v4()),
+                caller.access.actor.clone(),
+                command,
+            )
         };
         let applied = copy.apply(app.cluster.now(), proposal);
         applied.map_or(Ok(()), |(outcome, _)| outcome.result.map(drop))

@@ -334,19 +334,14 @@ impl Caller for Proposer {
             sealed: Default::default(),
             ..Profile::default()
         };
-        let proposal = Proposal {
-            request: RequestId(Uuid::new_v4()),
-            actor: Actor("bench".into()),
-            origin: None,
-            if_match: None,
-            overridden: Vec::new(),
-            tenant_network: false,
-            remember: None,
-            command: Write::Put {
+        let proposal = Proposal::new(
+            RequestId(Uuid::new_v4()),
+            Actor("bench".into()),
+            Write::Put {
                 object: Object::Profile(profile),
                 mode: PutMode::Apply,
             },
-        };
+        );
         let entry = Entry {
             at: Timestamp(0),
             proposals: vec![proposal],

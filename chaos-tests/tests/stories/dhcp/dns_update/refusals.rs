@@ -3,7 +3,9 @@
 use anyhow::Result;
 use muster_chaos::lab::cluster::Cluster;
 use muster_chaos::lab::content;
-use muster_chaos::lab::dns_server::{self, DnsServer, Grant, Make, NO_TRANSFERS, OPEN, READ_ONLY};
+use muster_chaos::lab::dns_server::{
+    self, DnsProduct, DnsServer, KeyPolicy, NO_TRANSFERS, OPEN, READ_ONLY,
+};
 
 use super::{
     FORWARD, REVERSE, doctor, expect, host, metric, patch_zone, pause, reserve, unreserve,
@@ -16,7 +18,7 @@ with_each_make! {
     a_refused_name_keeps_its_ptr_record
 }
 
-fn names_arrive_without_a_reverse_zone_and_without_transfers(make: Make) -> Result<()> {
+fn names_arrive_without_a_reverse_zone_and_without_transfers(make: DnsProduct) -> Result<()> {
     let cluster = Cluster::found(1)?;
     with_logs(&cluster, || {
         let mut server = DnsServer::new(cluster.lab(), make)?;
@@ -41,7 +43,7 @@ fn names_arrive_without_a_reverse_zone_and_without_transfers(make: Make) -> Resu
 }
 
 /// A new task knows no markers without a transfer, so only the error reply tells it about the name.
-fn a_refused_name_keeps_its_ptr_record(make: Make) -> Result<()> {
+fn a_refused_name_keeps_its_ptr_record(make: DnsProduct) -> Result<()> {
     let cluster = Cluster::found(1)?;
     with_logs(&cluster, || {
         let zones = [FORWARD, REVERSE];
@@ -54,8 +56,12 @@ fn a_refused_name_keeps_its_ptr_record(make: Make) -> Result<()> {
 
         pause(&cluster)?;
         // To Knot, a key that may do nothing in the zone is a wrong key.
-        let closed = Grant {
-            types: if make == Make::Knot { &["AAAA"] } else { &[] },
+        let closed = KeyPolicy {
+            types: if make == DnsProduct::Knot {
+                &["AAAA"]
+            } else {
+                &[]
+            },
             ..NO_TRANSFERS
         };
         server.start("hmac-sha256", &[(FORWARD, closed), (REVERSE, OPEN)])?;
@@ -66,7 +72,7 @@ fn a_refused_name_keeps_its_ptr_record(make: Make) -> Result<()> {
 
         // With a transfer, the task knows that the old name is still there.
         pause(&cluster)?;
-        let closed = Grant {
+        let closed = KeyPolicy {
             transfers: true,
             ..closed
         };
@@ -84,8 +90,8 @@ fn a_refused_name_keeps_its_ptr_record(make: Make) -> Result<()> {
 fn doctor_says_what_bind_refuses_and_the_rest_is_published() -> Result<()> {
     let cluster = Cluster::found(1)?;
     with_logs(&cluster, || {
-        let mut server = DnsServer::new(cluster.lab(), Make::Bind)?;
-        let picky = Grant {
+        let mut server = DnsServer::new(cluster.lab(), DnsProduct::Bind)?;
+        let picky = KeyPolicy {
             denied_name: Some("boss.lab.example.org"),
             ..NO_TRANSFERS
         };

@@ -12,7 +12,7 @@ use dhcproto::v4::{DhcpOption, MessageType};
 use muster_chaos::clients::dhcp::{Client, Port};
 use muster_chaos::lab::cluster::Cluster;
 use muster_chaos::lab::daemon::Daemon;
-use muster_chaos::lab::dns_server::{self, DnsServer, Grant, Make, NO_TRANSFERS, OPEN};
+use muster_chaos::lab::dns_server::{self, DnsProduct, DnsServer, KeyPolicy, NO_TRANSFERS, OPEN};
 use muster_chaos::lab::node::{Answer, Node};
 use muster_chaos::lab::service_address::ADDRESS;
 use muster_chaos::lab::wait_until;
@@ -23,12 +23,12 @@ use crate::guide::Guide;
 use crate::{TIMEOUT, with_logs};
 
 cases! {
-    isc_and_bind: move_in_and_back(&ISC_WITH_DNS, Make::Bind);
-    isc_and_knot: move_in_and_back(&ISC_WITH_DNS, Make::Knot);
-    isc_and_power_dns: move_in_and_back(&ISC_WITH_DNS, Make::PowerDns);
-    kea_and_bind: move_in_and_back(&KEA_WITH_DNS, Make::Bind);
-    a_key_of_dhcpd_loses_no_name_in_bind: with_the_key_of_dhcpd(Make::Bind);
-    a_key_of_dhcpd_loses_no_name_in_knot: with_the_key_of_dhcpd(Make::Knot);
+    isc_and_bind: move_in_and_back(&ISC_WITH_DNS, DnsProduct::Bind);
+    isc_and_knot: move_in_and_back(&ISC_WITH_DNS, DnsProduct::Knot);
+    isc_and_power_dns: move_in_and_back(&ISC_WITH_DNS, DnsProduct::PowerDns);
+    kea_and_bind: move_in_and_back(&KEA_WITH_DNS, DnsProduct::Bind);
+    a_key_of_dhcpd_loses_no_name_in_bind: with_the_key_of_dhcpd(DnsProduct::Bind);
+    a_key_of_dhcpd_loses_no_name_in_knot: with_the_key_of_dhcpd(DnsProduct::Knot);
 }
 
 const GUIDE: Guide = Guide(include_str!(
@@ -283,7 +283,7 @@ fn cut_over_while_the_leader_dies(
     leader.wait_serving(TIMEOUT)
 }
 
-fn move_in_and_back(kind: &Kind, make: Make) -> Result<()> {
+fn move_in_and_back(kind: &Kind, make: DnsProduct) -> Result<()> {
     let cluster = Cluster::found(3)?;
     with_logs(&cluster, || {
         let mut server = DnsServer::new(cluster.lab(), make)?;
@@ -396,11 +396,11 @@ fn live_with_muster(
 }
 
 /// dhcpd needs neither transfers nor TXT records.
-fn with_the_key_of_dhcpd(make: Make) -> Result<()> {
+fn with_the_key_of_dhcpd(make: DnsProduct) -> Result<()> {
     let cluster = Cluster::found(1)?;
     with_logs(&cluster, || {
         let mut server = DnsServer::new(cluster.lab(), make)?;
-        let only = |types| Grant {
+        let only = |types| KeyPolicy {
             types,
             ..NO_TRANSFERS
         };

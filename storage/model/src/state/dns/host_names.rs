@@ -112,7 +112,8 @@ pub(in crate::state) fn label_of(lease: &Lease) -> Option<&str> {
     Some(first_label(name))
 }
 
-pub(in crate::state) fn first_label(name: &str) -> &str {
+/// The part of a name before its first dot.
+pub fn first_label(name: &str) -> &str {
     name.split('.').next().unwrap_or(name)
 }
 

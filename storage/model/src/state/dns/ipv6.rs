@@ -16,7 +16,7 @@ impl State {
         if let Some(node) = self.node_with6(address) {
             return Some(zone.name_of_node(node));
         }
-        let name_of = |machine| self.name_of_machine(zone, machine);
+        let name_of = |machine| self.name_of_machine(zone, machine, self.time());
         if let Some(name) = self.machine_at6(address).and_then(name_of) {
             return Some(name);
         }

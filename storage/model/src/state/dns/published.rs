@@ -114,7 +114,7 @@ impl State {
     ) -> Option<DnsClient> {
         let own = self.name_by_site(address, now);
         let own = own.or_else(|| label_of(self.live_lease(address, now)?))?;
-        let name = self.preferred_spelling(self.name_in(zone, own)?);
+        let name = self.preferred_spelling(self.name_in(zone, own)?, now);
         if self.is_fixed_or_of_node(zone, &name) {
             return None;
         }

@@ -222,7 +222,7 @@ impl State {
             return Some(ListedName {
                 note: self.merges(zone, host),
                 addresses6,
-                ..ListedName::served(self.preferred_spelling(name), &addresses)
+                ..ListedName::served(self.preferred_spelling(name, now), &addresses)
             });
         };
         Some(ListedName::none(why))
@@ -338,11 +338,15 @@ impl State {
         let name = self.name_in(zone, name_of(host)?)?;
         let of_os = Some(with_os_label(&name)).filter(|of_os| *of_os != name)?;
         let mut namesakes = self.hosts_named(zone, &of_os).take(NAMESAKES_MAX);
-        let other = namesakes.find(|other| self.host_behind(other) != host.key())?;
+        let other = match namesakes.find(|other| self.host_behind(other) != host.key()) {
+            Some(other) => format!("{} `{}`", other.kind(), other.key()),
+            None => {
+                let client = self.client_named(zone, zone.relative(&of_os)?, self.time())?;
+                format!("the DHCP client at {}", client.address)
+            }
+        };
         Some(format!(
-            "its OS calls itself {of_os}, which is the name of {} `{}`; rename one of them",
-            other.kind(),
-            other.key()
+            "its OS calls itself {of_os}, which is the name of {other}; rename one of them"
         ))
     }
 

@@ -169,19 +169,39 @@ impl State {
         if let Some(node) = self.members().find(|it| zone.is_name_of_node(name, it)) {
             return Some(self.records_of_node(zone, node, near));
         }
-        let owners = Vec::from_iter(self.hosts_named(zone, name));
+        let owners = self.owners_of(zone, name, now);
         let mut addresses = Vec::from_iter(owners.iter().flat_map(|it| self.addresses_of(it, now)));
         let mut seen = BTreeSet::new();
         addresses.retain(|address| self.is_covered(zone, *address) && seen.insert(*address));
-        let exists = !owners.is_empty()
-            || relative == ZoneRecord::APEX
-            || zone.has_records_below(relative)
-            || self.host_names.has_below(name);
         let addresses6 = owners
             .iter()
             .flat_map(|owner| self.host_addresses6(zone, owner, now));
         let records = addresses.into_iter().map(RecordValue::A);
-        exists.then(|| records.chain(addresses6.map(RecordValue::Aaaa)).collect())
+        let records = Vec::from_iter(records.chain(addresses6.map(RecordValue::Aaaa)));
+        // A spelling with hyphens that has no address hides no wildcard.
+        let exists = !records.is_empty()
+            || owners.iter().any(|host| self.is_called(zone, host, name))
+            || relative == ZoneRecord::APEX
+            || zone.has_records_below(relative)
+            || self.host_names.has_below(name);
+        exists.then_some(records)
+    }
+
+    /// The hosts for whose addresses a name stands. A DHCP client that is called `gpu-01` comes before the machine
+    /// `gpu_01`: it may be the OS of that machine, on a NIC that Muster does not know.
+    fn owners_of<'a>(&'a self, zone: &'a Zone, name: &'a str, now: Timestamp) -> Vec<&'a Object> {
+        let hosts = Vec::from_iter(self.hosts_named(zone, name));
+        let is_other_spelling = |host: &&Object| !self.is_called(zone, host, name);
+        let client = || self.client_named(zone, zone.relative(name)?, now);
+        match hosts.first().is_some_and(is_other_spelling) && client().is_some() {
+            true => Vec::new(),
+            false => hosts,
+        }
+    }
+
+    /// Whether this is the whole name of a machine or a reservation, spelled as it is written.
+    fn is_called(&self, zone: &Zone, host: &Object, name: &str) -> bool {
+        name_of(host).is_some_and(|own| self.name_in(zone, own).as_deref() == Some(name))
     }
 
     fn records_of_node(
@@ -219,7 +239,7 @@ impl State {
         };
         let is_name = move |own: &str| self.name_in(zone, own).as_deref() == Some(name);
         let mut exact = candidates()
-            .filter(move |host| name_of(host).is_some_and(is_name))
+            .filter(move |host| self.is_called(zone, host, name))
             .peekable();
         let by_os = exact.peek().is_none().then(|| {
             candidates().filter(move |host| {
@@ -230,7 +250,7 @@ impl State {
     }
 
     /// The spelling with hyphens of a machine's whole name, if it has that too. Otherwise the name itself.
-    pub(super) fn preferred_spelling(&self, name: String) -> String {
+    pub(super) fn preferred_spelling(&self, name: String, now: Timestamp) -> String {
         let zone = first_label(&name)
             .contains('_')
             .then(|| self.zone_of(&name));
@@ -238,11 +258,9 @@ impl State {
             return name;
         };
         let of_os = with_os_label(&name);
-        let is_same_host = |host: &Object| {
-            name_of(host).is_some_and(|own| self.name_in(zone, own).as_ref() == Some(&name))
-        };
+        let is_same_host = |host: &&Object| self.is_called(zone, host, &name);
         let has_it = !self.is_fixed_or_of_node(zone, &of_os)
-            && self.hosts_named(zone, &of_os).any(is_same_host);
+            && self.owners_of(zone, &of_os, now).iter().any(is_same_host);
         if has_it { of_os } else { name }
     }
 
@@ -334,7 +352,7 @@ impl State {
             return Some(zone.name_of_node(node));
         }
         if let Some(name) = self.name_by_site(address, now) {
-            return Some(self.whole_name(zone, name));
+            return Some(self.whole_name(zone, name, now));
         }
         let value = address.to_string();
         if let Some(record) = zone.records.iter().find(|it| {
@@ -343,7 +361,7 @@ impl State {
             return Some(record.name_in(&zone.name));
         }
         if let Some(machine) = self.machine_at_static(address.into(), now) {
-            return self.name_of_machine(zone, machine);
+            return self.name_of_machine(zone, machine, now);
         }
         let label = label_of(self.live_lease(address, now)?)?.to_ascii_lowercase();
         let name = format!("{label}.{}", zone.name);
@@ -353,13 +371,18 @@ impl State {
     }
 
     /// The whole name of a machine, also if that is in another zone.
-    pub(super) fn name_of_machine(&self, zone: &Zone, machine: &Machine) -> Option<String> {
-        is_host_name(&machine.name).then(|| self.whole_name(zone, &machine.name))
+    pub(super) fn name_of_machine(
+        &self,
+        zone: &Zone,
+        machine: &Machine,
+        now: Timestamp,
+    ) -> Option<String> {
+        is_host_name(&machine.name).then(|| self.whole_name(zone, &machine.name, now))
     }
 
-    fn whole_name(&self, zone: &Zone, own: &str) -> String {
+    fn whole_name(&self, zone: &Zone, own: &str, now: Timestamp) -> String {
         let name = self.name_in(zone, own);
-        self.preferred_spelling(name.unwrap_or_else(|| own.to_ascii_lowercase()))
+        self.preferred_spelling(name.unwrap_or_else(|| own.to_ascii_lowercase()), now)
     }
 
     /// The name of the reservation or the machine that has an address.
