@@ -110,6 +110,13 @@ suites=(
     squashfs-tools  # packs the rescue system
     kmod            # lists its drivers, for arm64
     qemu-utils      # converts images
+    skopeo          # these two flatten container images
+    umoci
+    buildah         # builds the image of the manual
+    docker-registry # serves it
+    cpio            # packs the initrd of diskless machines
+    tang            # these two unlock encrypted machines
+    swtpm
     rsyslog         # receives the audit record
     rsyslog-gnutls
     openipmi        # ipmi_sim, the controller of a machine
@@ -250,7 +257,7 @@ fi
 "${install[@]}" -qq "${missing[@]}" >/dev/null
 # And this keeps them from starting when the system does. Those that ran before are left alone.
 if command -v systemctl >/dev/null; then
-    for pair in bind9:named knot:knot pdns-server:pdns rsyslog:rsyslog openipmi:openipmi ipmitool:ipmievd webhook:webhook prometheus:prometheus etcd-server:etcd isc-dhcp-server:isc-dhcp-server isc-dhcp-relay:isc-dhcp-relay kea-dhcp4-server:kea-dhcp4-server kea-dhcp-ddns-server:kea-dhcp-ddns-server nginx-light:nginx tftpd-hpa:tftpd-hpa; do
+    for pair in docker-registry:docker-registry tang:tangd.socket bind9:named knot:knot pdns-server:pdns rsyslog:rsyslog openipmi:openipmi ipmitool:ipmievd webhook:webhook prometheus:prometheus etcd-server:etcd isc-dhcp-server:isc-dhcp-server isc-dhcp-relay:isc-dhcp-relay kea-dhcp4-server:kea-dhcp4-server kea-dhcp-ddns-server:kea-dhcp-ddns-server nginx-light:nginx tftpd-hpa:tftpd-hpa; do
         [[ " ${missing[*]} " != *" ${pair%:*} "* ]] || systemctl disable --quiet "${pair#*:}" || true
     done
 fi

@@ -6,7 +6,7 @@
 # writes DIR/debian.img.gz. DIR is ${XDG_CACHE_HOME:-$HOME/.cache}/muster/debian by default. With --virtual the image
 # has the smaller kernel for virtual machines. Each PACKAGE is installed too; it can be firmware. With --cloud-init,
 # cloud-init sets up the system and its network at the first start (`muster.seed=…`, see installer.sh). With --root
-# too, it writes the root archive DIR/root.tar.zst instead, which has GRUB and the tools for RAID, LVM, LUKS and XFS.
+# too, it writes the root archive DIR/root.tar.zst instead, which has GRUB and the tools for RAID, LVM, LUKS, Clevis and XFS.
 #
 # The image has no password, and uses DHCP on each network card. Rendered files (`muster.files=…`, see installer.sh)
 # adapt it to a machine: etc/hostname, root/.ssh/authorized_keys, and etc/systemd/network/lan.network for a fixed
@@ -31,6 +31,7 @@ if [ -n "$cloud" ] && [ "${1:-}" = --root ]; then
     archive=yes
     need zstd:zstd
     packages+=(mdadm lvm2 cryptsetup-initramfs xfsprogs dosfstools efibootmgr grub-pc-bin grub-efi-amd64 grub-efi-amd64-signed shim-signed)
+    packages+=(clevis-initramfs clevis-tpm2)
     shift
 fi
 packages+=("${@:2}")

@@ -1,16 +1,18 @@
 #!/usr/bin/env bash
 # Fills a directory with the files of a medium that Muster builds itself. `muster media add` runs this script.
 #
-#   medium.sh [--rebuild] [--disk FILE | --root FILE] disk|root|live|discovery DIR [PACKAGE…]
+#   medium.sh [--rebuild] [--disk FILE | --root FILE] disk|root|diskless|live|discovery DIR [PACKAGE…]
 #
 # `disk` is the installer with disk.img.gz: a Debian with cloud-init, or the image FILE. `live` is the rescue system.
 # `root` is the rescue system with root.archive, which it installs: a Debian with cloud-init, or the archive FILE.
+# `diskless` runs such an archive from memory. With --root, FILE can also be a container image, or docker://REFERENCE.
 # `discovery` is the discovery system, with the agent that $AGENT names. $MUSTER_ARCH is x86_64, the default, or arm64.
 # DIR/about.txt says what the medium is. What was built is kept for the next time; --rebuild does not use it.
 set -euo pipefail
 here=$(dirname "${BASH_SOURCE[0]}")
 . "$here/assemble.sh"
 . "$here/target.sh"
+. "$here/container-image.sh"
 # The files of the systems get their modes from this.
 umask 022
 
@@ -63,11 +65,46 @@ take_disk() {
     esac >"$out/disk.img.gz" || refuse "cannot copy $disk; if it is damaged, download it again"
 }
 
-# take_archive FILE: copies a root archive, and notes what it has.
+fact() { cat "$work/facts" "$work/image-facts" | sed -n "s/^$1: //p"; }
+
+check_archive() {
+    local digest
+    digest=$(fact image_digest)
+    NAME=$source_name IS_CONTAINER=$digest "$here/root-archive.sh" "$archive" "$recipe" >"$work/facts"
+}
+
+# take_archive SOURCE: makes the files of the medium that come from a root archive or a container image, and notes what it has.
 take_archive() {
-    echo "checking $1"
-    "$here/root-archive.sh" "$1" >"$work/facts"
-    cp "$1" "$out/root.archive"
+    local archive=$1 source_name=$1
+    touch "$work/facts" "$work/image-facts"
+    [[ $archive != docker://* ]] || flatten_image "$archive"
+    echo "checking $source_name"
+    check_archive
+    if [ -n "$(fact container)" ]; then
+        flatten_archive "$(fact container)" "$(fact root)"
+        check_archive
+    fi
+    if [ "$recipe" = diskless ]; then
+        NAME=$source_name "$here/diskless.sh" "$archive" "$(fact root)" "$(fact kernel)" "$out"
+        return
+    fi
+    if [ "$(fact kernel_in)" = modules ]; then
+        copy_kernels_to_boot
+        check_archive
+    fi
+    cp "$archive" "$out/root.archive"
+    # An encrypted OS sets up the network with this, to reach its Tang servers.
+    [[ " $(fact tools) " != *" clevis "* ]] || cp "$here/network-arguments.sh" "$out"
+}
+
+# Prints the version of the user's image. Those that are built again under one name differ by their digests.
+own_version() {
+    local name digest=
+    name=$(basename "$disk$archive" | tr -d '\n')
+    [ -z "$archive" ] || digest=$(fact image_digest | cut -d : -f 2)
+    [ "$recipe" != diskless ] || digest=${digest:-$(fact root_sha256)}
+    [ -z "$digest" ] || name=${name%%@sha256:*}@${digest:0:12}
+    echo "$name"
 }
 
 # build NAME[-VARIANT] OPTIONS PACKAGE…: runs NAME.sh, and copies its files. $made is then the day on which they were made.
@@ -110,7 +147,9 @@ grep -qsx ID=debian /etc/os-release && [ "$(dpkg --print-architecture)" = amd64 
         "get its archive from a release of Muster and run: muster media import FILE.tar"
 [ -z "$disk$archive" ] || [ ${#firmware[@]} = $# ] ||
     refuse "with --disk or --root FILE, --package takes only firmware for the installer; set the param \`packages\` for the others"
-[[ $recipe != disk && $recipe != root ]] || [ -n "$disk$archive" ] || [ "$debian_arch" = amd64 ] ||
+[ -z "$archive" ] || [ "$recipe" != diskless ] || [ $# = 0 ] ||
+    refuse "diskless machines get their drivers and firmware from the image; build it with them, and leave out --package"
+[[ $recipe != disk && $recipe != root && $recipe != diskless ]] || [ -n "$disk$archive" ] || [ "$debian_arch" = amd64 ] ||
     refuse "Muster builds its Debian image only for x86_64; get a cloud image for arm64, and add --disk FILE or --root FILE"
 [ "$debian_arch" = amd64 ] || need readelf:binutils
 work=$(mktemp -d -p "${TMPDIR:-/var/tmp}")
@@ -137,8 +176,8 @@ elif [ "$recipe" = discovery ]; then
     install -m 644 "$AGENT" "$out/muster-agent"
     echo "version: $agent, Debian 12 of $made" >"$out/about.txt"
 elif [ -n "$disk$archive" ]; then
-    echo "version: $(basename "$disk$archive" | tr -d '\n')" >"$out/about.txt"
-elif [ "$recipe" = root ]; then
+    echo "version: $(own_version)" >"$out/about.txt"
+elif [ "$recipe" = root ] || [ "$recipe" = diskless ]; then
     build debian-root '--cloud-init --root' "$@"
     take_archive "$out/root.tar.zst"
     rm "$out/root.tar.zst"
@@ -154,7 +193,10 @@ fi
 echo "ipv6: yes" >>"$out/about.txt"
 [ "$recipe" != disk ] || build installer '' "${firmware[@]}"
 if [ "$recipe" = root ]; then
-    cat "$work/facts" >>"$out/about.txt"
+    cat "$work/facts" "$work/image-facts" >>"$out/about.txt"
     build rescue '' "${firmware[@]}"
+elif [ "$recipe" = diskless ]; then
+    grep -hE '^(family|kernel|image_digest|image_id): ' "$work/facts" "$work/image-facts" >>"$out/about.txt"
+    echo "diskless_mib: $(($(stat -c %s "$out/root.squashfs") / 1048576 + 1))" >>"$out/about.txt"
 fi
 add_signed_loaders

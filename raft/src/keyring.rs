@@ -17,6 +17,8 @@ use crate::tls::Sealer;
 /// Octets of the random nonce before a ciphertext. With so many, two nonces are never equal.
 pub const NONCE: usize = 24;
 
+const _: () = assert!(NONCE + size_of::<chacha20poly1305::Tag>() == Sealed::OVERHEAD);
+
 /// What a key is used for. Nothing that is made for one purpose is valid for another.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Purpose {

@@ -34,6 +34,8 @@ pub enum Grant {
     Install(Attempt),
     /// Reading until then.
     Boot(Timestamp),
+    /// Reporting a diskless boot and enrolling its agent, once each, until then. It is in no boot script.
+    Diskless(Timestamp),
 }
 
 /// The token for a machine now: of the attempt to install it that is open, or of a boot that begins
@@ -45,6 +47,25 @@ pub fn issue(state: &State, keyring: &Keyring, machine: Uuid, now: Timestamp) ->
             let grant = Grant::Boot(end_of_boot(steady(state, now)));
             text(keyring, bearer(state, machine), grant)
         }
+    }
+}
+
+/// The token for the private files of a diskless OS. Each is later than the one before.
+pub fn issue_for_diskless(
+    state: &State,
+    keyring: &Keyring,
+    machine: Uuid,
+    now: Timestamp,
+) -> Option<String> {
+    let grant = Grant::Diskless(steady(state, now).plus_secs(LIFE_SECS));
+    text(keyring, bearer(state, machine), grant)
+}
+
+/// The end of a token from [`issue_for_diskless`], if it is good for this machine now.
+pub fn end_of_diskless(cluster: &Cluster, machine: Uuid, token: &str) -> Option<Timestamp> {
+    match read_now(cluster, &cluster.keyring().ok()?, machine, token)? {
+        Grant::Diskless(until) if !has_ended(cluster, until) => Some(until),
+        _ => None,
     }
 }
 
@@ -78,7 +99,7 @@ pub fn text(keyring: &Keyring, machine: Uuid, grant: Grant) -> Option<String> {
     let proof = hex::encode(proof);
     Some(match grant {
         Grant::Install(Attempt { order, number }) => format!("{INSTALL}{number}_{order}_{proof}"),
-        Grant::Boot(until) => format!("{BOOT}{}_{proof}", until.0),
+        Grant::Boot(until) | Grant::Diskless(until) => format!("{BOOT}{}_{proof}", until.0),
     })
 }
 
@@ -86,19 +107,20 @@ pub fn text(keyring: &Keyring, machine: Uuid, grant: Grant) -> Option<String> {
 /// for this machine.
 pub fn read(keyring: &Keyring, machine: Uuid, token: &str) -> Option<Grant> {
     let (head, proof) = token.rsplit_once('_')?;
-    let grant = if let Some(attempt) = head.strip_prefix(INSTALL) {
+    let grants = if let Some(attempt) = head.strip_prefix(INSTALL) {
         let (number, order) = attempt.split_once('_')?;
-        Grant::Install(Attempt {
+        vec![Grant::Install(Attempt {
             order: Revision(order.parse().ok()?),
             number: number.parse().ok()?,
-        })
+        })]
     } else {
-        let until = head.strip_prefix(BOOT)?;
-        Grant::Boot(Timestamp(until.parse().ok()?))
+        let until = Timestamp(head.strip_prefix(BOOT)?.parse().ok()?);
+        vec![Grant::Boot(until), Grant::Diskless(until)]
     };
     let proof = hex::decode(proof).ok()?;
-    let authentic = keyring.verify(Purpose::MachineTokens, &message(machine, grant), &proof);
-    authentic.then_some(grant)
+    let is_authentic =
+        |grant: &Grant| keyring.verify(Purpose::MachineTokens, &message(machine, *grant), &proof);
+    grants.into_iter().find(is_authentic)
 }
 
 /// Whether a token is good for this machine now, as far as this node knows: who has to be sure
@@ -114,7 +136,7 @@ pub fn is_good(cluster: &Cluster, machine: Uuid, token: &str) -> bool {
             !has_ended(cluster, until)
                 && cluster.read(|state| open_attempt(state, machine).is_none())
         }
-        None => false,
+        Some(Grant::Diskless(_)) | None => false,
     }
 }
 
@@ -145,6 +167,7 @@ fn message(machine: Uuid, grant: Grant) -> Vec<u8> {
         ]
         .concat(),
         Grant::Boot(until) => [b"boot ", machine, &until.0.to_be_bytes()].concat(),
+        Grant::Diskless(until) => [b"diskless ", machine, &until.0.to_be_bytes()].concat(),
     }
 }
 

@@ -300,7 +300,11 @@ fn cause_of_agents(
         credential: credential.hash,
     };
     let in_memory = agents.memory.map(id);
-    let in_memory = in_memory.filter(|agent| heard.lacking.contains(agent));
+    let in_memory = in_memory.filter(|agent| {
+        let is_of_os =
+            agents.is_diskless(&agent.credential) && state.running_diskless(machine.uuid).is_some();
+        is_of_os || heard.lacking.contains(agent)
+    });
     let mut known = agents.system.map(id).into_iter().chain(in_memory);
     known.find_map(|agent| match agent {
         _ if heard.having.contains(&agent) => None,

@@ -21,7 +21,9 @@ pub use hardware::{discovered, inventory, inventory_with_notes, power};
 pub use health::{firmware, health};
 pub use ipv6::{addresses6, dhcp6_answers};
 pub use jobs::{check_fetch, job, job_machine, shown_phase, skipped_machine};
-pub use lifecycle::{lifecycle, lifecycle_field, overwritten, reported_reason, spared};
+pub use lifecycle::{
+    boot_failure, lifecycle, lifecycle_field, overwritten, reported_reason, spared,
+};
 pub use nodes::{node_status, nodes, rooms};
 pub use placed::{placed, placement};
 pub use status_flag::{FLAG_SOURCES, status_flag};

@@ -21,8 +21,8 @@ use muster_storage::model::{
     Fact, HIDDEN, InstallPhase, Lease, Mac, Object, ObjectKind, Record, Step,
 };
 use muster_types::fields::{
-    ADDRESSES6, BOOTENV_BY_JOB, DISK, DISKS, HARDWARE, HOST_KEYS, INSTALL, OWNED_BY, STATUS,
-    STATUS_FLAG,
+    ADDRESSES6, BOOTENV_BY_JOB, DISK, DISKLESS, DISKS, HARDWARE, HOST_KEYS, INSTALL, OWNED_BY,
+    STATUS, STATUS_FLAG,
 };
 use muster_types::leases;
 use muster_types::machines::BootStep;
@@ -85,7 +85,9 @@ pub fn field(rights: &Rights, target: &Target<'_>, name: &str) -> bool {
         (Scope::Objects(kind), _) if name == kind.key_field() => rights.sees(target),
         (_, "kind" | "revision" | "created_at" | "updated_at" | OWNED_BY)
         | (Scope::MACHINES, "uuid") => rights.sees(target),
-        (Scope::MACHINES, "phase" | STATUS | DISK | HOST_KEYS) => may(name) || may(INSTALL),
+        (Scope::MACHINES, "phase" | STATUS | DISK | DISKLESS | HOST_KEYS) => {
+            may(name) || may(INSTALL)
+        }
         (Scope::MACHINES, DISKS) => may(HARDWARE) && field(rights, target, DISK),
         (Scope::MACHINES, STATUS_FLAG) => view::FLAG_SOURCES.into_iter().any(may),
         (Scope::MACHINES, ADDRESSES6) => may("address"),

@@ -296,6 +296,10 @@ answers! {
         pub labels: BTreeMap<String, String> = json!({"rack": "r1"}),
         /// Its latest install since it was claimed.
         pub install?: Option<Install>,
+        /// True until it has reported a boot of the diskless OS of its claim.
+        pub awaits_boot?: Option<bool>,
+        /// Set if that OS could not start.
+        pub boot_failure?: Option<String> = "too little memory",
         /// Its latest power action since it was claimed.
         pub power?: Option<PowerOrder>,
         /// True until the claim workflow of its pool has succeeded. Its install and its power action come afterwards.

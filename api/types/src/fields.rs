@@ -83,6 +83,9 @@ pub const DISK: &str = "disk";
 /// What is on each of its disks.
 pub const DISKS: &str = "disks";
 
+/// The diskless OS that it runs.
+pub const DISKLESS: &str = "diskless";
+
 /// The public SSH host keys of its OS.
 pub const HOST_KEYS: &str = "host_keys";
 
@@ -94,7 +97,7 @@ pub const RETIRED: &str = "retired";
 
 /// Fields of a machine that follow from its leases, its install and what it reports. Answers have them only on request,
 /// so that they neither change an ETag nor get into a file.
-pub const DERIVED: [(&str, &str); 18] = [
+pub const DERIVED: [(&str, &str); 19] = [
     (
         "address",
         "The address that its name stands for: a leased one, or else a reserved one",
@@ -124,7 +127,7 @@ pub const DERIVED: [(&str, &str); 18] = [
     ),
     (
         BOOTENV_BY_JOB,
-        "Whether a step `boot` of its job or its release has set its bootenv, which is then not configuration",
+        "Whether a step `boot` of its job or its release, or a diskless claim, has set its bootenv, which is then not configuration",
     ),
     (STATUS, "Where it stands. Later versions may add values"),
     (STATUS_REASON, "Why it has its status, for people"),
@@ -138,8 +141,12 @@ pub const DERIVED: [(&str, &str); 18] = [
         "What is on each disk that an install or an erase has had",
     ),
     (
+        DISKLESS,
+        "Its last diskless boot, until it boots something else or is to boot its disk",
+    ),
+    (
         HOST_KEYS,
-        "The public SSH host keys that its OS has reported after its install",
+        "The public SSH host keys that its OS has reported",
     ),
     (MAINTENANCE, "Set while it is in maintenance"),
     (RETIRED, "Set if it is retired"),

@@ -114,6 +114,24 @@ answers! {
         pub since: Option<Time>,
     }
 
+    /// The last diskless boot of a machine.
+    pub struct DisklessOs {
+        /// The bootenv that it has booted.
+        pub bootenv: String = "diskless",
+        /// What people call the OS, with its version.
+        pub title: String = "compute:12@3f2a9c1b77de",
+        /// The medium from which it has booted.
+        pub medium: Option<String> = "diskless",
+        /// The version that the medium had then.
+        pub medium_version: Option<String> = "compute:12@3f2a9c1b77de",
+        /// Whether a reboot would give it the same image.
+        pub current: bool = true,
+        /// When it has reported.
+        pub since: Time,
+        /// Why the OS has not started.
+        pub failure: Option<String> = "too little memory",
+    }
+
     /// What is on one disk of a machine.
     pub struct SingleDisk {
         /// Its serial.

@@ -67,6 +67,7 @@ pub fn searchable(resource: Resource) -> Value {
             StatusFlag::json_schema(generator).to_value(),
             DiskState::json_schema(generator).to_value(),
             json!({"type": "array", "items": SingleDisk::json_schema(generator).to_value(), "examples": [[{"serial": "S4EVNX0N", "contents": "os", "bootenv": "debian", "since": null, "system": true, "kept": false}]]}),
+            crate::lifecycle::DisklessOs::json_schema(generator).to_value(),
             json!({"type": "array", "items": {"type": "string"}, "examples": [["ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIGvtZgmKrbmPVWEL9xlz1s+HusWY/hX9ShygBXZvKnWG"]]}),
             ServiceNote::json_schema(generator).to_value(),
             ServiceNote::json_schema(generator).to_value(),

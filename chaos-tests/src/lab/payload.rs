@@ -105,6 +105,11 @@ pub fn debian_root() -> Result<PathBuf> {
     Ok(dir.join("root.tar.zst"))
 }
 
+/// The container image of the manual, as `docker save` writes it. It takes minutes the first time.
+pub fn os_image() -> Result<PathBuf> {
+    Ok(assemble("os-image", &["compute.tar"])?.join("compute.tar"))
+}
+
 /// The directory with `grubx64.efi` and `grub.0`.
 pub fn grub() -> Result<PathBuf> {
     assemble("grub", &["grubx64.efi", "grub.0"])
@@ -221,7 +226,11 @@ fn make(name: &str, options: &[&str], dir: &Path, files: &[&str]) -> Result<()> 
         "disk" => "scripts/small-disk-image.sh".to_owned(),
         "ipxe" => "scripts/newer-ipxe.sh".to_owned(),
         "kubernetes" => "scripts/kubernetes-programs.sh".to_owned(),
-        "container-lab" | "kubernetes-root" | "kubernetes-keystone" | "kubernetes-debian-13" => {
+        "container-lab"
+        | "os-image"
+        | "kubernetes-root"
+        | "kubernetes-keystone"
+        | "kubernetes-debian-13" => {
             format!("scripts/{name}.sh")
         }
         "opentofu" => "scripts/opentofu.sh".to_owned(),
@@ -240,11 +249,17 @@ fn make(name: &str, options: &[&str], dir: &Path, files: &[&str]) -> Result<()> 
     Ok(())
 }
 
+/// The folder for the caches of this user.
+pub fn user_cache() -> Result<PathBuf> {
+    Ok(
+        match (std::env::var_os("XDG_CACHE_HOME"), std::env::var_os("HOME")) {
+            (Some(cache), _) if !cache.is_empty() => PathBuf::from(cache),
+            (_, Some(home)) => PathBuf::from(home).join(".cache"),
+            _ => bail!("neither XDG_CACHE_HOME nor HOME is set"),
+        },
+    )
+}
+
 fn dir(name: &str) -> Result<PathBuf> {
-    let cache = match (std::env::var_os("XDG_CACHE_HOME"), std::env::var_os("HOME")) {
-        (Some(cache), _) if !cache.is_empty() => PathBuf::from(cache),
-        (_, Some(home)) => PathBuf::from(home).join(".cache"),
-        _ => bail!("neither XDG_CACHE_HOME nor HOME is set"),
-    };
-    Ok(cache.join("muster").join(name))
+    Ok(user_cache()?.join("muster").join(name))
 }

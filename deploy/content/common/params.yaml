@@ -114,10 +114,34 @@ schema:
 kind: param
 name: install-passphrase
 description: >-
-  Encrypts the system with LUKS. Somebody has to type it at each boot. It has 8 to 256 ASCII characters, and no space at
-  either end. An empty text means no encryption.
+  Encrypts the system with LUKS. Without install-unlock, somebody has to type it at each boot. It has 8 to 256 ASCII
+  characters, and no space at either end. An empty text means no encryption.
 secure: true
 schema: {type: string, pattern: '^([!-~][ -~]{6,254}[!-~])?$', examples: [seven-green-herons]}
+---
+kind: param
+name: install-unlock
+description: >-
+  Lets an encrypted machine boot without a person. Clevis binds its volumes to Tang servers, of which one must answer, to its
+  TPM, or to both. Only the RHEL family and root archives take it. An empty map turns it off.
+schema:
+  type: object
+  additionalProperties: false
+  properties:
+    tang:
+      type: array
+      maxItems: 8
+      items:
+        type: object
+        additionalProperties: false
+        required: [url, thumbprint]
+        properties:
+          url: {type: string, pattern: '^http://[\[\]A-Za-z0-9.:_/-]+$'}
+          thumbprint: {type: string, pattern: '^[A-Za-z0-9_-]{27}([A-Za-z0-9_-]{16})?$'}
+    tpm: {type: boolean}
+  examples:
+    - {tang: [{url: "http://192.0.2.7:7500", thumbprint: x100_1k6GPiDOaMlL3WbpCjHOy9ul1bSfdhI3M08wO0}]}
+    - {tpm: true}
 ---
 kind: param
 name: root-password-hash

@@ -25,4 +25,7 @@ forms:
       kernel: {file: about.txt, find: '(?m)^kernel: (\S+)$'}
       tools: {file: about.txt, find: '(?m)^tools: (.+)$'}
       sizes: {file: about.txt, find: '(?m)^sizes: (.+)$'}
+      # Only for a container image: the digests of its manifest and of its configuration.
+      image_digest: {file: about.txt, find: '(?m)^image_digest: (\S+)$'}
+      image_id: {file: about.txt, find: '(?m)^image_id: (\S+)$'}
 fetch: {build: disk}

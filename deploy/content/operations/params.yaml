@@ -42,13 +42,13 @@ schema: {type: string, minLength: 1, examples: [debian-13]}
 ---
 kind: param
 name: update-before
-description: A task or workflow that rolling-update runs on each machine before its update. Empty for none.
+description: A task or workflow that rolling-update and rolling-reboot run on each machine before its turn. Empty for none.
 default: ""
 schema: {type: string, examples: [drain]}
 ---
 kind: param
 name: update-after
-description: A task or workflow that rolling-update runs on each machine after its update and reboot. Empty for none.
+description: A task or workflow that rolling-update and rolling-reboot run on each machine after its reboot. Empty for none.
 default: ""
 schema: {type: string, examples: [check-health]}
 ---

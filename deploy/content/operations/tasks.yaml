@@ -172,8 +172,15 @@ script: |
   }
 
   case $method in clear | purge) ;; *) refuse "Param erase-method must be clear or purge" ;; esac
-  [ $# -gt 0 ] || refuse "The order lists no disk; set param erase-disks"
   udevadm settle || true
+  # Only the release of a machine whose inventory has no disk lists none. One may have been added since.
+  if [ $# = 0 ]; then
+      for disk in $(muster_all_disks); do
+          muster_is_removable "$disk" || refuse "The order lists no disk; set param erase-disks"
+      done
+      echo "This machine has no disk" | tee "$MUSTER_STEP/message"
+      exit 0
+  fi
 
   # The serials of a disk, also as templates get them: with _ for each unusual character.
   spellings() { muster_serials "$1" | sed 'p;s|[^A-Za-z0-9 .,:/@+_-]|_|g'; }

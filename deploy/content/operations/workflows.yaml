@@ -28,6 +28,14 @@ steps:
   - task: update-packages
   - task: $update-after
 ---
+kind: workflow
+name: rolling-reboot
+description: Reboots one machine after the other, with a hook before and after each. This updates diskless machines.
+steps:
+  - task: $update-before
+  - reboot: true
+  - task: $update-after
+---
 # No step leads back to `local`, so the machine does not boot a disk whose erase has failed.
 kind: workflow
 name: retire

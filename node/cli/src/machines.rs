@@ -155,7 +155,7 @@ pub enum MachineVerb {
     Claims(pools::ClaimsOptions),
     /// List the pools, each with how many of its machines are free.
     Pools,
-    /// Set what machines boot from now on, such as `rescue`; `local` is the disk.
+    /// Set what machines boot from now on, such as `rescue` or `diskless`; `local` is the disk.
     Boot(boot::BootOptions),
     /// Cancel the installs of machines. They then boot from their disks.
     Cancel(Targets),

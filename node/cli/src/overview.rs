@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use muster_client::{Call, Error as ClientError};
 use muster_model::Settings;
 use muster_model::state::MachineStatus;
-use muster_types::fields::DISKS;
+use muster_types::fields::{DISKLESS, DISKS};
 use muster_types::health::MachineHealth;
-use muster_types::lifecycle::{DiskContents, DiskState, StatusFlag};
+use muster_types::lifecycle::{DiskContents, DiskState, DisklessOs, StatusFlag};
 use muster_types::machines::{Install, Lock, Phase};
 use muster_types::objects::{GET_OBJECT, SEARCH};
 use muster_types::power::Power;
@@ -50,6 +50,7 @@ pub struct Overview {
     status_reason: Option<String>,
     status_flag: Option<StatusFlag>,
     pub disk: Option<DiskState>,
+    pub diskless: Option<DisklessOs>,
 }
 
 impl Overview {
@@ -134,6 +135,12 @@ impl Overview {
         }
     }
 
+    /// The diskless OS that it runs.
+    pub fn running_diskless(&self) -> Option<&DisklessOs> {
+        let os = self.diskless.as_ref();
+        os.filter(|os| os.failure.is_none())
+    }
+
     /// Its install, unless that has ended.
     pub fn open_install(&self) -> Option<&Install> {
         self.install
@@ -143,6 +150,9 @@ impl Overview {
 
     /// What people call the OS that it has, or else the one that it is getting.
     pub fn os(&self) -> Option<&String> {
+        if let Some(running) = self.running_diskless() {
+            return Some(&running.title);
+        }
         let title = self.disk.as_ref().and_then(|disk| disk.title.as_ref());
         let installed = self.installed_os().map(|bootenv| title.unwrap_or(bootenv));
         installed.or(self
@@ -168,6 +178,9 @@ impl Overview {
         let notes = [
             self.reason().filter(|_| needs_reason),
             self.obstacle(),
+            self.running_diskless()
+                .filter(|os| !os.current && self.is(MachineStatus::Diskless))
+                .map(|_| "a reboot changes its OS"),
             self.locked.as_ref().map(|_| "locked"),
             (self.available == Some(false)).then_some("invalid"),
         ];
@@ -204,7 +217,7 @@ pub async fn fields<A, B, Q>(
     further: &[&str],
 ) -> Result<Vec<Value>, Error> {
     let search: Call = search.cast();
-    let mut wanted = [&[FIELDS, STATUS_FIELDS], further].concat();
+    let mut wanted = [&[FIELDS, STATUS_FIELDS, DISKLESS], further].concat();
     let ask = async |wanted: &[&str]| {
         pages(
             context,
@@ -215,7 +228,7 @@ pub async fn fields<A, B, Q>(
     };
     let mut answer = ask(&wanted).await;
     // Older nodes refuse the fields that they do not know: 0.7.0 the first of these, and 0.6.0 both.
-    for newer in [DISKS, STATUS_FIELDS] {
+    for newer in [&[DISKS, DISKLESS][..], &[STATUS_FIELDS]] {
         let is_refused = matches!(
             answer,
             Err(Error::Api(ClientError::Problem {
@@ -223,7 +236,7 @@ pub async fn fields<A, B, Q>(
                 ..
             }))
         );
-        if is_refused && wanted.extract_if(.., |field| *field == newer).count() > 0 {
+        if is_refused && wanted.extract_if(.., |field| newer.contains(field)).count() > 0 {
             answer = ask(&wanted).await;
         }
     }

@@ -40,7 +40,11 @@ pub(super) async fn answer(
         .unwrap_or_default();
     let environment = cluster.read(|state| claim.check(state))?;
     let call: Call = read(request, 2 * PIECE_MAX as usize).await?;
-    if environment == Environment::System {
+    let is_diskless = cluster.read(|state| {
+        let known = state.agents_of(claim.machine);
+        known.is_some_and(|known| known.is_diskless(&claim.secret))
+    });
+    if environment == Environment::System && !is_diskless {
         agents.check_quorum()?;
         hosts::check(&agents, claim, &call.host, peer).await?;
     }
@@ -51,6 +55,7 @@ pub(super) async fn answer(
     let id = |text: &str| text.parse::<Uuid>().map_err(|_| Refusal::malformed());
     let by = AgentProcess {
         environment,
+        is_diskless,
         boot: id(&call.boot)?,
         id: id(&call.process)?,
     };

@@ -46,7 +46,7 @@ pub(super) async fn answer(
         }
     };
     // The token of a boot goes to a MAC of its machine, and onto no disk.
-    if by != Admission::Boot {
+    if by.is_for_disk() {
         hosts::check_new(&agents, machine, &host, peer)?;
     }
     let command = JobCommand::Enroll {
@@ -57,7 +57,7 @@ pub(super) async fn answer(
     in_time(cluster.write_from(machine, peer, command))
         .await?
         .map_err(Refusal::forbidden)?;
-    if by != Admission::Boot {
+    if by.is_for_disk() {
         // The token is spent, so the agent must hear of its success. Its first call binds it otherwise.
         hosts::check(&agents, claim, &host, peer).await.ok();
     }
@@ -72,6 +72,9 @@ fn admission(cluster: &Cluster, machine: Uuid, token: &str) -> Result<Option<Adm
             Some(Grant::Install(attempt)) => Some(Admission::Install(attempt)),
             Some(Grant::Boot(_)) => {
                 machine_token::is_good(cluster, machine, token).then_some(Admission::Boot)
+            }
+            Some(Grant::Diskless(_)) => {
+                machine_token::end_of_diskless(cluster, machine, token).map(Admission::Diskless)
             }
             None => token
                 .starts_with(INVITATION)

@@ -54,7 +54,10 @@ pub(super) async fn answer(Shared(cluster): Shared<Cluster>, request: Request) -
     };
     let agent = Sha256::of(report.secret.as_bytes());
     let sighting = DiscoveryReport::new(mac, address, agent, report.hardware.tidied());
-    let machine = cluster.read(|state| Some(state.machine_with_mac(mac)?.uuid));
+    let machine = cluster.read(|state| {
+        let known = state.machine_with_mac(mac)?;
+        (!state.has_public_boot_token(known)).then_some(known.uuid)
+    });
     let has_token = machine.is_some_and(|it| machine_token::is_good(&cluster, it, &report.token));
     let now = cluster.now();
     let (mut reply, write) = match cluster.read(|state| decide(state, sighting, has_token, now)) {

@@ -2,7 +2,7 @@
 
 use axum::body::Body;
 use axum::http::StatusCode;
-use axum::response::{IntoResponse, Response};
+use axum::response::Response;
 use muster_input::params::ssh_keys;
 use muster_render::machine_token::{self, Grant};
 use muster_storage::Rejection;
@@ -16,14 +16,12 @@ use super::tree::Tree;
 /// The path below that of a machine. A GET there still means a file of its bootenv.
 pub(super) const PATH: &str = "host-keys";
 
-pub(super) async fn take(tree: &Tree, machine: Uuid, token: Option<&str>, body: Body) -> Response {
-    match store(tree, machine, token.unwrap_or_default(), body).await {
-        Ok(()) => (StatusCode::OK, "committed\n").into_response(),
-        Err(refusal) => refusal,
-    }
-}
-
-async fn store(tree: &Tree, machine: Uuid, token: &str, body: Body) -> Result<(), Response> {
+pub(super) async fn store(
+    tree: &Tree,
+    machine: Uuid,
+    token: &str,
+    body: Body,
+) -> Result<(), Response> {
     let body = report::read_body(body, REPORT_MAX, REPORT_TIME).await?;
     let cluster = tree.cluster();
     let keyring = cluster

@@ -23,12 +23,12 @@ use tokio::sync::Semaphore;
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
-use super::host_keys;
 use super::report::report;
 use super::send_file::{Connection, Outbox};
 use super::target::{MEDIA, Target, without_token};
 use super::tree::{Content, Problem, Requester, Tree};
 use super::{DRAIN, listing, metrics};
+use super::{diskless_report, host_keys};
 use crate::spans::{Protocol, Visit};
 
 /// Most open connections. More are closed at once, so that the client tries the next node.
@@ -190,6 +190,7 @@ async fn answer(caller: Arc<Caller>, request: Request<Incoming>) -> Result<Respo
     let client = Requester {
         service_address: None,
         address,
+        is_root: false,
         uefi_http: head
             .headers
             .get(header::USER_AGENT)
@@ -213,14 +214,24 @@ async fn answer(caller: Arc<Caller>, request: Request<Incoming>) -> Result<Respo
             path,
             token,
             ..
-        }) if path == host_keys::PATH && head.method == Method::POST => {
-            Box::pin(host_keys::take(
-                tree,
-                machine,
-                token.as_deref(),
-                Body::new(body),
-            ))
-            .await
+        }) if [host_keys::PATH, diskless_report::PATH].contains(&&*path)
+            && head.method == Method::POST =>
+        {
+            let (token, body) = (token.as_deref().unwrap_or_default(), Body::new(body));
+            let stored = match &*path {
+                host_keys::PATH => Box::pin(host_keys::store(tree, machine, token, body)).await,
+                _ => {
+                    Box::pin(diskless_report::store(
+                        tree,
+                        machine,
+                        token,
+                        head.uri.query(),
+                        body,
+                    ))
+                    .await
+                }
+            };
+            stored.map(|()| "committed\n").into_response()
         }
         Some(target) => match method_refusal(&target, &head.method, body).await {
             Some(refusal) => refusal,
@@ -315,8 +326,9 @@ pub(super) fn refused(problem: &Problem) -> Response {
         | Problem::Token
         | Problem::NoAttempt
         | Problem::HttpsOnly
+        | Problem::RootOnly
         | Problem::Stranger(_) => StatusCode::FORBIDDEN,
-        Problem::Unconfirmed | Problem::Interrupted | Problem::Peers => {
+        Problem::NoHostKey | Problem::Unconfirmed | Problem::Interrupted | Problem::Peers => {
             StatusCode::SERVICE_UNAVAILABLE
         }
         Problem::Render(_) | Problem::Iso(_) | Problem::Disk(_) => {

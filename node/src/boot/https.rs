@@ -12,6 +12,9 @@ use super::http::{bearer, body_refusal, refusal, refused};
 use super::{Requester, Source, Target, Tree, metrics};
 use crate::spans::{Protocol, Visit};
 
+/// Linux lets only root use the ports below this one.
+const FIRST_USER_PORT: u16 = 1024;
+
 /// The routes that a node serves beside its API.
 pub fn router(tree: Tree) -> Router {
     let agents = post(super::agent::answer).with_state(tree.cluster().clone());
@@ -32,6 +35,7 @@ async fn answer(State(tree): State<Tree>, request: Request) -> Response {
     let client = Requester {
         service_address: None,
         address: peer.ip().to_canonical(),
+        is_root: peer.port() < FIRST_USER_PORT,
         uefi_http: false,
         visit: Visit::now(Protocol::Https),
     };

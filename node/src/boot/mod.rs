@@ -7,6 +7,7 @@ mod agent;
 pub(crate) mod arch;
 mod content;
 mod disk;
+mod diskless_report;
 mod fence;
 pub mod first_loader;
 mod host_keys;

@@ -165,10 +165,12 @@ fn verdict(
     };
     let attempt = match machine_token::read_now(tree.cluster(), &keyring, machine, token) {
         Some(Grant::Install(attempt)) => attempt,
-        Some(Grant::Boot(until)) if !machine_token::has_ended(tree.cluster(), until) => {
+        Some(Grant::Boot(until) | Grant::Diskless(until))
+            if !machine_token::has_ended(tree.cluster(), until) =>
+        {
             return Ok(None);
         }
-        Some(Grant::Boot(_)) => return refused("the token has expired"),
+        Some(Grant::Boot(_) | Grant::Diskless(_)) => return refused("the token has expired"),
         None => return refused("the token is not valid for this machine"),
     };
     let status = match parameter(query, "status").as_deref() {

@@ -1,5 +1,6 @@
 //! What is at a path for a client.
 
+mod diskless;
 mod fact;
 mod file;
 mod file_tags;
@@ -46,6 +47,8 @@ pub struct Requester {
     pub address: IpAddr,
     /// The service address that it has asked by TFTP.
     pub service_address: Option<IpAddr>,
+    /// Whether it asks by HTTPS, from a port that only root can use.
+    pub is_root: bool,
     /// Whether it is the HTTP Boot client of UEFI firmware.
     pub uefi_http: bool,
     /// The request.
@@ -144,6 +147,16 @@ pub enum Problem {
     /// The file must not be sent in clear text.
     #[error("this file is served only by HTTPS; fetch the same path from the API port of a node")]
     HttpsOnly,
+    /// A private file of a diskless OS was asked for in a way that is open to all its users.
+    #[error(
+        "only root on a diskless machine gets this file: fetch it by HTTPS, from a port below 1024"
+    )]
+    RootOnly,
+    /// The host key of a diskless machine could not be stored.
+    #[error(
+        "the first diskless boot of a machine needs a quorum, which stores its SSH host key; try again"
+    )]
+    NoHostKey,
     /// A secret was asked for from an address that the machine does not hold.
     #[error(
         "{0} is not an address of this machine; ask from one that is leased to it or reserved for it"

@@ -50,6 +50,8 @@ pub struct Machines {
     pub failed_installs: Vec<(String, String)>,
     /// The machines that have stopped in the middle of a network boot.
     pub stalled: Vec<String>,
+    /// The machines whose diskless OS could not start, each with the reason.
+    pub failed_diskless_boots: Vec<(String, String)>,
     /// The machines whose last power action has failed within a day, each with the reason.
     pub failed_power_actions: Vec<(String, String)>,
     /// The jobs that are paused, each with the reason.
@@ -141,6 +143,16 @@ fn set_aside(state: &State) -> Vec<(String, String)> {
         Some((machine.name.clone(), pooled.pool.clone()))
     });
     named.collect()
+}
+
+fn failed_diskless_boots(state: &State) -> Vec<(String, String)> {
+    let failure = |machine: &Machine| {
+        let why = view::boot_failure(state.diskless_boot(machine.uuid)?)?;
+        state
+            .is_diskless(&machine.bootenv)
+            .then(|| (machine.name.clone(), why))
+    };
+    state.all().filter_map(failure).collect()
 }
 
 /// Machines that a pool has set aside, or could not release, have findings of their own.
@@ -256,6 +268,7 @@ impl Machines {
                 .map(|(job, it)| (job.id, it.why.clone()))
                 .collect(),
             failed_installs: failed_installs(state),
+            failed_diskless_boots: failed_diskless_boots(state),
             stalled: stalled(state),
             failed_power_actions: failed_power_actions(state),
             without_agent: without_agent(state),

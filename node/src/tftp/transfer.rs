@@ -108,6 +108,7 @@ impl async_tftp::server::Handler for Handler {
         let client = Requester {
             service_address: None,
             address,
+            is_root: false,
             uefi_http: false,
             visit: Visit::now(Protocol::Tftp),
         };

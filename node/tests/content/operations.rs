@@ -135,6 +135,21 @@ fn nothing_is_erased_if_one_disk_is_in_doubt() {
 
 #[test]
 #[ignore = "needs the lab"]
+fn an_erase_without_disks_succeeds_only_if_the_machine_has_none() {
+    let script = erase(&Site::start(), "clear", &[]);
+    let with_stick = Ran::on("used sda 12 serial=A removable=1", &script);
+    assert!(with_stick.is_done, "{}", with_stick.log);
+    let with_disk = Ran::on("used sda 12 serial=A", &script);
+    assert!(
+        !with_disk.is_done && with_disk.log.contains("lists no disk"),
+        "{}",
+        with_disk.log
+    );
+    assert_eq!([with_stick.left, with_disk.left], ["sda=3", "sda=3"]);
+}
+
+#[test]
+#[ignore = "needs the lab"]
 fn a_disk_is_found_by_its_serial_as_templates_get_it() {
     let site = Site::start();
     let setup = "used sda 12 serial=OTHER; used sdb 12 \"serial=it's\"";

@@ -167,14 +167,37 @@ fn the_scripts_that_prepare_disks_pass_shellcheck() {
             system.name
         );
     }
-    // This one writes disk images. It is no template, but `make lint` does not look into the text of another script.
-    let builder = fs::read_to_string(repository().join("deploy/media/installer.sh")).unwrap();
-    let (_, init) = builder.split_once("<<'INIT'\n").unwrap();
-    let (init, _) = init.split_once("\nINIT\n").unwrap();
-    scripts.insert(
-        init.replace("/bin/busybox sh", "/bin/dash"),
-        "the installer of images".to_owned(),
-    );
+    for rendering in ALL
+        .iter()
+        .filter(|rendering| rendering.system.name == "diskless" && rendering.is_accepted())
+    {
+        let own = rendering
+            .texts
+            .iter()
+            .filter(|(path, _)| ["start.sh", "setup.sh"].contains(path));
+        scripts.extend(own.map(|(path, text)| (text.clone(), rendering.finding(path))));
+    }
+    // These are no templates, but `make lint` does not look into the text of another script.
+    for name in ["installer.sh", "diskless.sh"] {
+        let builder = fs::read_to_string(repository().join("deploy/media").join(name)).unwrap();
+        let (_, init) = builder
+            .split_once(
+                "<<'INIT'
+",
+            )
+            .unwrap();
+        let (init, _) = init
+            .split_once(
+                "
+INIT
+",
+            )
+            .unwrap();
+        scripts.insert(
+            init.replace("/bin/busybox sh", "/bin/dash"),
+            format!("the init of {name}"),
+        );
+    }
     assert_none(shellcheck::findings(
         &scripts,
         shellcheck::HARMLESS_IN_DISK_SCRIPTS,

@@ -181,6 +181,8 @@ features! {
     BondReleases = 9,
     /// An import brings the name that a client of this cluster has sent the old server since.
     ImportedRenames = 9,
+    /// A bootenv can be a machine's OS. A release needs no disk to erase, and deletes the host key of such an OS.
+    Diskless = 9,
 }
 
 impl State {

@@ -19,6 +19,7 @@ mod bmc_login;
 mod claim;
 mod discovery;
 mod disk_states;
+mod diskless;
 mod hardware;
 mod health;
 mod install;
@@ -46,7 +47,8 @@ pub use claim::{
 pub use discovery::{
     Discovered, DiscoveryReport, FormerMark, HardwareChange, Inventory, MarkSelection, Tally,
 };
-pub use disk_states::{DiskContents, DiskState, InstallDisks, InstalledMedium};
+pub use disk_states::{DiskContents, DiskState, DiskUnlock, InstallDisks, InstalledMedium};
+pub use diskless::{DISKLESS_HOST_KEY, DisklessBoot, DisklessReport};
 pub(crate) use hardware::listed_serials;
 pub use hardware::{
     Disk, DiskChoice, Hardware, INSTALL_DISK, Mark, MemoryModule, NetworkCard, Part, printable,

@@ -10,7 +10,7 @@
 
   const { pool, names, onclose }: { pool: string; names?: string[]; onclose: () => void } = $props();
   const bootenvs = query(() => session.may('read', 'bootenvs') && (() => read('/bootenvs')), { on: ['bootenv'] });
-  const systems = $derived(bootenvs.value?.items.filter((it) => it.installs) ?? []);
+  const systems = $derived(bootenvs.value?.items.filter((it) => it.installs || it.diskless) ?? []);
   let holder = $state('');
   let count = $state(1);
   let where = $state('');

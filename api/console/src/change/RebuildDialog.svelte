@@ -20,7 +20,7 @@
   const KEPT = 'As in the claim';
   const { pool, holder, names, chosen, onclose }: Props = $props();
   const bootenvs = query(() => session.may('read', 'bootenvs') && (() => read('/bootenvs')), { on: ['bootenv'] });
-  const systems = $derived(bootenvs.value?.items.filter((known) => known.installs) ?? []);
+  const systems = $derived(bootenvs.value?.items.filter((known) => known.installs || known.diskless) ?? []);
   let bootenv = $state('');
   let keys = $state('');
   let userData = $state('');

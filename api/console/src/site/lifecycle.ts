@@ -13,6 +13,7 @@ export type Lifecycle = {
   status_reason?: string;
   status_flag?: string | null;
   disk?: { contents: string; bootenv?: string | null; title?: string | null; since?: string | null };
+  diskless?: { title: string; since: string; failure?: string | null } | null;
   maintenance?: ServiceNote | null;
   retired?: ServiceNote | null;
 };
@@ -22,10 +23,11 @@ export function lifecycleOf({
   status_reason,
   status_flag,
   disk,
+  diskless,
   maintenance,
   retired,
 }: Lifecycle = {}): Lifecycle {
-  return { status, status_reason, status_flag, disk, maintenance, retired };
+  return { status, status_reason, status_flag, disk, diskless, maintenance, retired };
 }
 
 export const LIFECYCLE_FIELDS = Object.keys(lifecycleOf());

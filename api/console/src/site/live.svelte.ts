@@ -203,7 +203,9 @@ const changesMachine = (machine: Machine, step: Step) =>
 
 function search(where?: string, fields: readonly string[] = [...FIELDS, 'power', 'claim', 'in_use']) {
   const chosen = [...fields, ...(session.may('read', 'leases') ? ['address', 'addresses6'] : [])];
-  return searchMachines<Machine>(where, [[...chosen, ...LIFECYCLE_FIELDS], chosen]);
+  // Older nodes refuse the fields that they do not know.
+  const ofVersion07 = LIFECYCLE_FIELDS.filter((field) => field !== 'diskless');
+  return searchMachines<Machine>(where, [[...chosen, ...LIFECYCLE_FIELDS], [...chosen, ...ofVersion07], chosen]);
 }
 
 const readJob: ReadJob = (job, phase) =>

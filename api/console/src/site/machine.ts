@@ -55,6 +55,7 @@ export const STATES = {
   rescue: { tone: 'late', word: 'Rescue' },
   netboot: { tone: 'good', word: 'Netboot' },
   installed: { tone: 'good', word: 'Installed' },
+  diskless: { tone: 'good', word: 'Diskless' },
   erased: { tone: 'off', word: 'Erased' },
   unknown: { tone: 'off', word: 'Unknown' },
   retired: { tone: 'off', word: 'Retired' },
@@ -118,8 +119,14 @@ export function stepDetail(step: Step): string {
 
 export const isOpen = ({ install }: Machine) => install?.phase === 'armed' || install?.phase === 'open';
 
-/** The OS on its disk. */
-export function installedOs({ disk, install }: Machine) {
+/** The diskless OS that it runs. */
+export const runningDiskless = ({ diskless }: Machine) => (diskless?.failure ? undefined : diskless);
+
+/** The OS that it runs from memory, or else the one on its disk. */
+export function installedOs(machine: Machine) {
+  const { disk, install } = machine;
+  const running = runningDiskless(machine);
+  if (running) return running.title;
   if (disk) return disk.contents === 'os' ? (disk.title ?? disk.bootenv) : undefined;
   return install?.phase === 'installed' ? install.bootenv : undefined;
 }
@@ -181,6 +188,7 @@ function statusSince(machine: Machine): string | null | undefined {
     pending: install?.ordered_at,
     installing: install?.served_at ?? install?.ordered_at,
     installed: written,
+    diskless: machine.diskless?.since,
     failed: claim?.phase === 'release_failed' || claim?.preparing ? claim.since : written,
     erasing: written,
     erased: written,

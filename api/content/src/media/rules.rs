@@ -102,6 +102,8 @@ pub enum Recipe {
     Disk,
     /// A system that runs in memory.
     Live,
+    /// A root archive that runs from memory, with its own kernel.
+    Diskless,
     /// The discovery system, with the agent.
     Discovery,
 }

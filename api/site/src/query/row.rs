@@ -90,6 +90,7 @@ impl Field {
                     | fields::STATUS_FLAG
                     | fields::DISK
                     | fields::DISKS
+                    | fields::DISKLESS
                     | fields::HOST_KEYS
                     | fields::MAINTENANCE
                     | fields::RETIRED

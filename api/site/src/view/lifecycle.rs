@@ -2,10 +2,12 @@
 
 use muster_input::secrets::hidden_text;
 use muster_storage::model::{
-    DiskContents, DiskState, InstalledMedium, Lifecycle, Machine, ServiceNote,
+    DiskContents, DiskState, DisklessBoot, InstalledMedium, LOCAL, Lifecycle, Machine, ServiceNote,
 };
 use muster_storage::{State, Timestamp};
-use muster_types::fields::{DISK, DISKS, HOST_KEYS, MAINTENANCE, RETIRED, STATUS, STATUS_REASON};
+use muster_types::fields::{
+    DISK, DISKLESS, DISKS, HOST_KEYS, MAINTENANCE, RETIRED, STATUS, STATUS_REASON,
+};
 use muster_types::lifecycle::{self as api, PlannedEffect, PlannedMachine};
 use muster_types::values::to_json;
 use serde_json::{Value, json};
@@ -43,9 +45,35 @@ pub fn lifecycle_field(state: &State, machine: &Machine, name: &str) -> Option<V
         DISKS => to_json(&Vec::from_iter(
             state.lifecycle(machine.uuid).disks.iter().map(single_disk),
         )),
+        DISKLESS => to_json(
+            &state
+                .diskless_boot(machine.uuid)
+                .filter(|_| machine.bootenv != LOCAL)
+                .map(|boot| diskless_os(state, machine, boot)),
+        ),
         HOST_KEYS => to_json(&state.host_keys(machine.uuid)),
         _ => return None,
     })
+}
+
+fn diskless_os(state: &State, machine: &Machine, boot: &DisklessBoot) -> api::DisklessOs {
+    api::DisklessOs {
+        bootenv: boot.report.bootenv.clone(),
+        title: boot.os_title(),
+        medium: boot.report.medium.clone(),
+        medium_version: boot
+            .medium
+            .as_ref()
+            .and_then(|medium| medium.version.clone()),
+        current: state.is_current_boot(machine, boot),
+        since: boot.at.into(),
+        failure: boot_failure(boot),
+    }
+}
+
+/// Why a diskless OS has not started, without secrets.
+pub fn boot_failure(boot: &DisklessBoot) -> Option<String> {
+    boot.report.failure.as_deref().map(hidden_text)
 }
 
 fn installed_medium(disk: &DiskState) -> Option<&InstalledMedium> {
@@ -81,7 +109,16 @@ fn note(note: &ServiceNote) -> api::ServiceNote {
 pub fn overwritten(state: &State, machine: Uuid) -> PlannedMachine {
     let disk = state.disk_summary(machine);
     let day = disk.since.unwrap_or_default().date();
+    let running = state.last_diskless_os(machine).map(DisklessBoot::os_title);
     let (effect, detail) = match disk.contents {
+        _ if let Some(running) = running => {
+            let on_disk = disk.os_title().map(|os| format!(", and {os} on its disk"));
+            let detail = format!(
+                "{running}, which it has booted from memory{}",
+                on_disk.unwrap_or_default()
+            );
+            (PlannedEffect::LosesOs, detail)
+        }
         DiskContents::Os => (
             PlannedEffect::LosesOs,
             format!(

@@ -126,6 +126,14 @@ fn claimed(rights: &Rights, state: &State, machine: &Machine, pooled: &Pooled) -
             .install(machine.uuid)
             .filter(|it| it.order >= pooled.revision);
         shown.install = install.map(|it| view::install(state, it));
+        if state.is_diskless_by_claim(machine) {
+            let boot = state
+                .diskless_boot(machine.uuid)
+                .filter(|boot| !boot.is_outdated);
+            shown.install = None;
+            shown.awaits_boot = boot.is_none().then_some(true);
+            shown.boot_failure = boot.and_then(view::boot_failure);
+        }
     }
     if reads(POWER) {
         let order = state

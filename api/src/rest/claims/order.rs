@@ -250,7 +250,7 @@ async fn try_replacement(
 /// Refuses an order that no release can help. The state itself reports a pool or a bootenv that does not exist.
 fn check_possible(state: &muster_storage::State, order: &ClaimOrder) -> Result<(), Problem> {
     let bootenv = order.bootenv.as_ref().and_then(|name| state.bootenv(name));
-    if let Some(bootenv) = bootenv.filter(|bootenv| !bootenv.installs) {
+    if let Some(bootenv) = bootenv.filter(|bootenv| !bootenv.provides_os()) {
         let why = format!(
             "`{}` installs nothing; choose a bootenv that installs an OS",
             bootenv.name

@@ -289,6 +289,7 @@ pub fn warnings(rights: &Rights, state: &State, plan: &Plan, doubts: Doubts) -> 
     let mut all = steps_left_out(plan);
     all.extend(unused_params(state, plan));
     all.extend(installs_with_claim(state, plan));
+    all.extend(waits_for_passphrase(state, plan));
     all.extend(super::claim_params::warnings(rights, state, plan));
     all.extend(super::tokens::warnings(state, &plan.job));
     all.extend(muster_site::prepare::step_warnings(state, plan));
@@ -378,6 +379,23 @@ fn unused_params(state: &State, plan: &Plan) -> Vec<String> {
         format!("no step names param `{name}`{}", advice.unwrap_or_default())
     };
     unused.map(warning).collect()
+}
+
+/// Names the machines that a step would restart into a prompt for their passphrase.
+fn waits_for_passphrase(state: &State, plan: &Plan) -> Option<String> {
+    const NAMED: usize = 5;
+    let runs = plan
+        .runs
+        .iter()
+        .filter(|run| state.restarts_into_passphrase(&plan.job, run));
+    let names = Vec::from_iter(runs.map(|run| run.name.clone()));
+    (!names.is_empty()).then(|| {
+        format!(
+            "{}: after a restart by this job, somebody has to type the passphrase of the encrypted disks at the console; \
+             to restart without a person, set the param `install-unlock` and install again",
+            muster_storage::listing::some_of(&names, NAMED)
+        )
+    })
 }
 
 /// The problem if a machine would have no agent in this bootenv.

@@ -10,7 +10,7 @@ use muster_render::template::trial::{Case, Failure, Overlay, Tried, run};
 use muster_render::template::{self, NodeView};
 use muster_site::{prepare, visible};
 use muster_storage::access::{Rights, Target};
-use muster_storage::model::{DiskChoice, Machine, Medium, Object, ObjectKind};
+use muster_storage::model::{Bootenv, DiskChoice, Machine, Medium, Object, ObjectKind};
 use muster_storage::{Rejection, State};
 use muster_types::query::Force;
 use muster_types::values::to_json;
@@ -213,11 +213,11 @@ pub async fn before_install_with(
     claim_params: ClaimParams,
     Force { force }: Force,
 ) -> Result<Option<Report>, Problem> {
-    // The order itself is refused if the bootenv does not exist or does not install anything.
+    // The order itself is refused if the bootenv does not exist or gives the machine no OS.
     if force
         || !app
             .cluster
-            .read(|state| state.bootenv(bootenv).is_some_and(|it| it.installs))
+            .read(|state| state.bootenv(bootenv).is_some_and(Bootenv::provides_os))
     {
         return Ok(None);
     }

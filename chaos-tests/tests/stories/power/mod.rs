@@ -1,6 +1,7 @@
 //! Stories about controllers: what they are sent, and what they are not.
 
 mod changes;
+mod diskless;
 mod drivers;
 mod emulators;
 mod health;
@@ -10,6 +11,7 @@ mod passwords;
 mod quirks;
 mod serial_console;
 mod takeover;
+mod unlock;
 mod virtual_media;
 
 use anyhow::{Result, ensure};
@@ -20,6 +22,9 @@ use muster_chaos::lab::{content, wait_until};
 use serde_json::Value;
 
 use crate::{BOOT, with_logs};
+
+const SSH_KEY: &str =
+    "[ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIGvtZgmKrbmPVWEL9xlz1s+HusWY/hX9ShygBXZvKnWG]";
 
 /// Founds a cluster with the bootenv `installer`. No machine of these stories boots it.
 fn found(nodes: u8) -> Result<Cluster> {
@@ -40,6 +45,27 @@ fn with_controllers(
     let cluster = found(nodes)?;
     let controllers = Controllers::start(cluster.lab(), count)?;
     with_logs(&cluster, || story(&cluster, &controllers))
+}
+
+/// Imports a medium of mock files, with this text in its `about.txt`.
+fn import_mock_medium(cluster: &Cluster, name: &str, files: &[&str], about: &str) -> Result<()> {
+    let folder = cluster.lab().dir().join(name);
+    std::fs::create_dir(&folder)?;
+    for file in ["vmlinuz", "initrd.img", "root.squashfs"]
+        .iter()
+        .chain(files)
+    {
+        std::fs::write(folder.join(file), format!("{file} of {name}"))?;
+    }
+    std::fs::write(folder.join("about.txt"), about)?;
+    let folder = folder.display().to_string();
+    cluster
+        .cli(&["media", "import", &folder, "--name", name])?
+        .ok()?;
+    cluster
+        .cli(&["params", "set", "ssh_authorized_keys", SSH_KEY])?
+        .ok()
+        .map(drop)
 }
 
 /// Runs a command line of `muster machines` whose arguments have no spaces. Its input is the password.

@@ -23,6 +23,7 @@ curl() {
         */repomd.xml) [ ! -e /files/no-repository ] ;;
         https:*) cat "/files/${url##*/}" ;;
         */meta-data*) meta_data ;;
+        */adv/*) if [ -e /files/other-tang-key ]; then echo 404; else echo 200; fi ;;
         *) printf '%s\n' "$*" >>/reports ;;
     esac
 }
@@ -41,6 +42,7 @@ chroot() {
 curtin() { shift 3; chroot /target "$@"; }
 chown() { :; }
 restorecon() { :; }
+dracut() { :; }
 sync() { :; }
 sleep() { [ "$1" -lt 3600 ] || { : >/waits; return 1; }; }
 journalctl() { cat /files/journal; }

@@ -66,6 +66,10 @@ wrong:
     - [{disks: {vendor: X}, volumes: [{mount: /}]}]
     - [{disks: {size: 1TB}, raid: 5, count: 2, volumes: [{mount: /}]}]
   install-passphrase: [short, "two lines\nof text"]
+  install-unlock:
+    - {tang: [{url: "http://192.0.2.7"}]}
+    - {tang: [{url: "http://192.0.2.7/$(reboot)", thumbprint: x100_1k6GPiDOaMlL3WbpCjHOy9ul1bSfdhI3M08wO0}]}
+    - {tpm2: true}
   root-password-hash: [clear-text, $1$old$md5, $6$salt$cutcutcutcutcutcutcutcutcutcutcutcutcutcutcutcutcutcutcut]
   admin-password-hash: [clear-text]
   admin-user: [root, operator, two words]

@@ -28,6 +28,46 @@ check_own_sources() {
     check_stops early-fails pre
 }
 
+# The OS has one encrypted volume, which has a binding in slot 1 from an earlier install.
+check_unlock() {
+    machine_for "$rendering" bios
+    check_stops other-tang-key pre
+    grep -q 'has no key with the thumbprint' "$root/reports"
+
+    machine_for "$rendering" bios
+    inside pre >&2
+    echo 'luks-1234 UUID=1234 none discard' >"$root/mnt/sysroot/etc/crypttab"
+    echo '1: sss {}' >"$root/files/slots"
+    mkdir -p "$root/proc"
+    echo 'ifname=nic0:52:54:00:00:00:01 vlan=vlan20:nic0 ip=vlan20:dhcp inst.ks=SECRET' >"$root/proc/cmdline"
+    cat - post >bound-post <<'END'
+blkid() { case $* in *"-o device"*) echo /dev/nvme0n1p3 ;; *) echo 1234 ;; esac; }
+blockdev() { echo 0; }
+cryptsetup() { [ "$(cat)" = "key of slot 2" ] && [ ! -e /files/wrong-key ]; }
+clevis() {
+    case $2 in
+        list) cat /files/slots ;;
+        bind) cat >/files/passphrase && echo "2: sss $8" >>/files/slots ;;
+        pass) echo "key of slot $6" ;;
+        unbind) sed -i "/^$7:/d" /files/slots ;;
+    esac
+}
+END
+    inside bound-post >&2
+    [ "$(<"$root/files/passphrase")" = "it's \$(secret) %s" ]
+    [ "$(sed 's/^2: sss //' "$root/files/slots" | jq -r '.pins.sss.pins.tang[0].url')" = http://192.0.2.7:7500 ]
+    has_lines "$root/mnt/sysroot/etc/dracut.conf.d/muster-unlock.conf" \
+        'kernel_cmdline+=" rd.neednet=1 ifname=nic0:52:54:00:00:00:01 vlan=vlan20:nic0 ip=vlan20:dhcp "'
+    has_lines "$root/grubby" --args=rd.luks.uuid=1234
+
+    rm "$root/reports"
+    echo '1: sss {}' >"$root/files/slots"
+    : >"$root/files/wrong-key"
+    check_failure bound-post onerror 'by Clevis does not work'
+    has_lines "$root/files/slots" '1: sss {}'
+    rm "$root/proc/cmdline"
+}
+
 kickstarts=()
 for rendering; do
     ! is_new "$rendering/kernel-args" || check_initrd_network "$rendering"
@@ -57,6 +97,7 @@ for rendering; do
     [ ! -s "$rendering/encryption" ] || grep -qFf "$rendering/encryption" "$root/tmp/muster/disks.ks"
 
     [[ $rendering != *-own-sources ]] || check_own_sources
+    ! grep -q muster_bind_volumes post || check_unlock
     if [[ $rendering = *-infiniband ]]; then
         check_ipoib "$root/mnt/sysroot"
         check_ipoib_profiles "$root/mnt/sysroot/etc/NetworkManager/system-connections"

@@ -45,7 +45,7 @@ muster_trust_certificates ""
 {%- if params.locale %}
 [ ! -e /etc/locale.gen ] || echo {{ params.locale | shell }} UTF-8 >>/etc/locale.gen
 {%- endif %}
-{%- if arguments and not medium.facts.suite and not medium.facts.root %}
+{%- if arguments and not medium.facts.suite and not medium.facts.root and not medium.facts.diskless_mib %}
 {% include "common/keep-args.sh" %}
 {%- endif %}
 {%- if params.keyboard %}

@@ -1,18 +1,25 @@
 //! Explains what a machine boots, and gives it a bootenv, which may be one of the built-in content.
 
+mod restart;
+
 use clap::Args;
 use muster_client::{Call, Error as ClientError};
 use muster_model::state::no_medium;
 use muster_model::{Bootenv, Content, Medium, ObjectKind};
+use muster_types::bulk::Outcome;
 use muster_types::machines::{BootQuery, EXPLAIN_BOOT, Phase};
 use muster_types::objects::{GET_OBJECT, PATCH_OBJECT, PatchBody};
 use serde_json::json;
 
+use self::restart::AwaitedBoots;
+use super::power::{self, Pace};
+use crate::duration::Timeout;
 use crate::requests::{forced, list_of, matching};
 use crate::resource::bulk::Many;
 use crate::resource::consent::Consent;
+use crate::resource::outcomes::Outcomes;
 use crate::resource::{Machines, Mode, each, stored};
-use crate::{Context, Error, content};
+use crate::{Context, Error, confirm, content};
 use muster_content::Catalog;
 
 /// The fields that `boot explain` shows on a terminal only with `-o wide`.
@@ -164,8 +171,18 @@ pub struct BootOptions {
     /// Even if the templates of this bootenv do not render for a machine.
     #[arg(long)]
     force: bool,
+    /// Also restart the machines now, through their BMCs. Those that run this diskless OS in this version stay as they are.
+    #[arg(long)]
+    power: bool,
+    /// Wait until each machine runs the diskless OS, or until --timeout. The command fails if one cannot start it.
+    #[arg(long, conflicts_with = "no_wait")]
+    wait: bool,
+    #[command(flatten)]
+    pace: Pace,
     #[command(flatten)]
     consent: Consent,
+    #[command(flatten)]
+    timeout: Timeout,
 }
 
 /// `muster machines boot`.
@@ -185,30 +202,80 @@ pub async fn run(context: &Context, options: &BootOptions) -> Result<(), Error> 
         return foreseen.print(context, &names, consent.mode);
     }
     let Some((machine, call)) = only else {
-        let verb = format!("set the bootenv {bootenv} on");
-        let spared = machines.in_maintenance(context).await?;
-        return each::write(
-            context,
-            &Many::machines(machines, &verb, *consent),
-            &spared,
-            async |machine| options.request(context, machine).await,
-        )
-        .await;
+        return options.boot_many(context).await;
     };
-    consent
-        .review_write(context, call.clone(), Vec::new())
-        .await?;
-    consent
-        .mode
-        .write_briefly(
-            context,
-            call,
-            &format!("{machine} boots {bootenv} from its next start on"),
-        )
-        .await
+    let mut effects = Vec::new();
+    if options.power && consent.asks() {
+        effects.extend(power::effect_of_cut(context, machine).await?);
+    }
+    consent.review_write(context, call.clone(), effects).await?;
+    let done = format!("{machine} boots {bootenv} from its next start on");
+    consent.mode.write_briefly(context, call, &done).await?;
+    options.restart_and_wait(context, &names).await
 }
 
 impl BootOptions {
+    async fn boot_many(&self, context: &Context) -> Result<(), Error> {
+        let verb = match self.power {
+            true => format!("boot {} now, without a shutdown, on", self.bootenv),
+            false => format!("set the bootenv {} on", self.bootenv),
+        };
+        let many = Many {
+            is_disruptive: self.power,
+            ..Many::machines(&self.machines, &verb, self.consent)
+        };
+        let spared = self.machines.in_maintenance(context).await?;
+        let request = async |machine: &str| self.request(context, machine).await;
+        let outcomes = each::ask_and_send(context, &many, &spared, request).await?;
+        let names = outcomes.keys_with(&Outcome::Done);
+        let written = outcomes.report(context, self.consent.mode);
+        self.restart_and_wait(context, &names).await.and(written)
+    }
+
+    /// Does what --power and --wait ask for. A person has agreed already.
+    async fn restart_and_wait(&self, context: &Context, names: &[String]) -> Result<(), Error> {
+        if !self.power && !self.wait {
+            return Ok(());
+        }
+        let mut awaited = AwaitedBoots::among(context, names, &self.bootenv).await?;
+        let running = Vec::from_iter(names.iter().filter(|name| !awaited.has(name)).cloned());
+        if !running.is_empty() {
+            eprintln!(
+                "muster: these run this version already, and are not restarted: {}",
+                confirm::some_of(&running)
+            );
+        }
+        let mut restarted = Ok(());
+        if self.power {
+            let consent = Consent {
+                yes: true,
+                ..self.consent
+            };
+            let outcomes = awaited
+                .restart(context, &self.bootenv, &self.pace, consent)
+                .await?;
+            restarted = outcomes.map_or(Ok(()), |outcomes| {
+                report_restarts(context, outcomes, consent.mode)
+            });
+        }
+        if self.wait && !self.consent.mode.dry_run {
+            self.timeout
+                .limit(awaited.wait(context), restart::GOES_ON)
+                .await?;
+        }
+        restarted
+    }
+
+    fn check_wait(&self, is_diskless: bool) -> Result<(), Error> {
+        match self.wait && !is_diskless {
+            true => Err(Error::Usage(format!(
+                "--wait needs a diskless OS, which reports that it is up, and `{}` is none; follow its boot with `muster machines boots`",
+                self.bootenv
+            ))),
+            false => Ok(()),
+        }
+    }
+
     async fn request(&self, context: &Context, machine: &str) -> Result<Call, Error> {
         let known = context
             .client
@@ -232,7 +299,7 @@ impl BootOptions {
     async fn check_bootenv(&self, context: &Context) -> Result<Option<Foreseen>, Error> {
         let (machine, bootenv) = (self.machines.only().unwrap_or("MACHINE"), &self.bootenv);
         if Bootenv::is_built_in(bootenv) {
-            return Ok(None);
+            return self.check_wait(false).map(|()| None);
         }
         let overwrites = || {
             Error::Usage(format!(
@@ -243,6 +310,7 @@ impl BootOptions {
             if foreseen.bootenv.installs {
                 return Err(overwrites());
             }
+            self.check_wait(foreseen.bootenv.diskless)?;
             foreseen.check_medium(context).await?;
             return Ok(Some(foreseen));
         }
@@ -253,6 +321,7 @@ impl BootOptions {
         if wanted.fields.get("installs") == Some(&true.into()) {
             return Err(overwrites());
         }
+        self.check_wait(wanted.fields.get("diskless") == Some(&true.into()))?;
         wanted
             .usable
             .problems
@@ -260,5 +329,13 @@ impl BootOptions {
             .flatten()
             .next()
             .map_or(Ok(None), |problem| Err(Error::Failed(problem)))
+    }
+}
+
+/// Programs have got their one answer already, so they get only the exit code and its reason.
+fn report_restarts(context: &Context, outcomes: Outcomes, mode: Mode) -> Result<(), Error> {
+    match context.printer.for_programs() {
+        true => outcomes.verdict(mode),
+        false => outcomes.report(context, mode),
     }
 }

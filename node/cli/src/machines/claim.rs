@@ -177,6 +177,7 @@ pub async fn until_ready(
 
 fn is_at_work(machine: &ClaimedMachine) -> bool {
     match (&machine.install, &machine.power) {
+        _ if machine.awaits_boot.is_some() => true,
         (Some(install), _) => install.ended_at.is_none(),
         (None, Some(order)) => order.ended_at.is_none(),
         (None, None) => machine.preparing.is_some(),
@@ -188,6 +189,9 @@ fn failure(machine: &ClaimedMachine) -> Option<String> {
     let name = &machine.name;
     if let Some(why) = &machine.preparation_failure {
         return Some(format!("{name} was not handed over: {why}"));
+    }
+    if let Some(why) = &machine.boot_failure {
+        return Some(format!("{name} has not come up: {why}"));
     }
     match machine
         .install
@@ -250,6 +254,7 @@ pub fn print(context: &Context, answer: &Value) -> Result<(), Error> {
     let rows = claim.machines.iter().map(|machine| {
         let phase = machine.install.as_ref().map(|it| it.phase.as_str());
         let phase = phase.or(machine.preparing.map(|_| "preparing"));
+        let phase = phase.or(machine.awaits_boot.map(|_| "booting"));
         json!({"name": machine.name, "address": machine.address, "addresses6": machine.addresses6,
             "macs": machine.macs, "phase": phase})
     });

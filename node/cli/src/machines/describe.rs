@@ -125,12 +125,22 @@ impl Description {
                 text
             }
         };
+        let is_worth_a_line =
+            |disk: &&DiskState| machine.running_diskless().is_none() || disk.since.is_some();
+        let disk = machine.disk.as_ref().filter(is_worth_a_line);
         vec![
             ("Name", machine.name.clone()),
             ("Description", self.description.clone()),
             ("Status", machine.status_with_reason()),
             ("Problems", self.problems.join("; ")),
-            ("OS", machine.disk.as_ref().map(os).unwrap_or_default()),
+            (
+                "Diskless OS",
+                machine
+                    .running_diskless()
+                    .map(|os| format!("{}, booted {}", os.title, ago(&os.since)))
+                    .unwrap_or_default(),
+            ),
+            ("OS", disk.map(os).unwrap_or_default()),
             (
                 "Disks",
                 Vec::from_iter(self.disks.iter().map(single_disk)).join("; "),

@@ -26,8 +26,10 @@ const SCRIPTS: &[(&str, &str)] = scripts![
     "medium.sh",
     "assemble.sh",
     "bootstrap.sh",
+    "container-image.sh",
     "debian.sh",
     "discovery.sh",
+    "diskless.sh",
     "image.sh",
     "installer-checks.sh",
     "installer-uefi.sh",
@@ -52,7 +54,8 @@ pub struct Options {
     /// Your own disk image with cloud-init: qcow2, or raw, also compressed with gzip, xz or zstd.
     #[arg(long, value_name = "FILE")]
     disk: Option<PathBuf>,
-    /// A root file system with cloud-init, as a tar archive with gzip, xz or zstd. Without FILE, Debian is built in this form.
+    /// A root file system with cloud-init: a tar archive, also with gzip, xz or zstd; the archive of a container image; or
+    /// docker://REGISTRY/NAME:TAG. Without FILE, Debian is built in this form.
     #[arg(long, value_name = "FILE", conflicts_with = "disk")]
     #[allow(clippy::option_option)] // This is how clap takes a flag whose value is optional.
     root: Option<Option<PathBuf>>,
@@ -85,7 +88,12 @@ impl Options {
         let Some(file) = self.disk.as_ref().or(self.root.iter().flatten().next()) else {
             return (*recipe == Recipe::Disk).then(|| "Debian 12".to_owned());
         };
-        let name = file.file_name()?.to_str()?;
+        // Lists show the version of a diskless OS, which begins with this name.
+        let name = file
+            .file_name()
+            .filter(|_| *recipe != Recipe::Diskless)?
+            .to_str()?;
+        let name = name.split_once("@sha256:").map_or(name, |(name, _)| name);
         let stem = ENDINGS.iter().fold(name, |name, ending| {
             name.strip_suffix(ending).unwrap_or(name)
         });
@@ -102,7 +110,13 @@ pub fn make(
     proxy: Option<&str>,
     out: &Path,
 ) -> Result<(), Error> {
-    if *recipe != Recipe::Disk && (options.disk.is_some() || options.root.is_some()) {
+    if *recipe == Recipe::Diskless && options.disk.is_some() {
+        return Err(Error::Usage(
+            "a disk image cannot run from memory; give a root archive or a container image with --root".to_owned(),
+        ));
+    }
+    let takes_image = matches!(recipe, Recipe::Disk | Recipe::Diskless);
+    if !takes_image && (options.disk.is_some() || options.root.is_some()) {
         return Err(Error::Usage(
             "this OS writes no image; leave out --disk and --root".to_owned(),
         ));
@@ -116,11 +130,12 @@ pub fn make(
         command.arg("--disk").arg(own_file("--disk", disk)?);
     }
     if let Some(Some(archive)) = &options.root {
-        command.arg("--root").arg(own_file("--root", archive)?);
+        command.arg("--root").arg(root_source(archive)?);
     }
     command.arg(match recipe {
         Recipe::Disk if options.root.is_some() => "root",
         Recipe::Disk => "disk",
+        Recipe::Diskless => "diskless",
         Recipe::Live => "live",
         Recipe::Discovery => "discovery",
     });
@@ -182,6 +197,26 @@ fn run_with_progress(mut command: Command) -> io::Result<ExitStatus> {
             Err(RecvTimeoutError::Disconnected) => return child.wait(),
         }
     }
+}
+
+/// The user's root archive, or an image in a registry. skopeo would ask Docker Hub for one that names no registry.
+fn root_source(given: &Path) -> Result<PathBuf, Error> {
+    let Some(reference) = given
+        .to_str()
+        .and_then(|text| text.strip_prefix("docker://"))
+    else {
+        return own_file("--root", given);
+    };
+    let problem = match reference.split_once('/') {
+        Some((host, _)) if host.contains('@') => {
+            "leave out the login, and run `sudo skopeo login REGISTRY` first"
+        }
+        Some((host, _)) if host.contains(['.', ':']) || host == "localhost" => {
+            return Ok(given.to_owned());
+        }
+        _ => "name the registry too, as in docker://registry.example.org/os/compute:12",
+    };
+    Err(Error::Usage(format!("--root: {problem}")))
 }
 
 /// The absolute path of the user's image, which no tool takes for a flag or a URL.

@@ -17,6 +17,9 @@ use crate::requests::matching;
 use crate::resource::{Mode, search, stored, upload};
 use crate::{Context, Error, confirm, content};
 
+/// The fact that only the media of diskless machines have.
+const DISKLESS_FACT: &str = "diskless_mib";
+
 /// What `add` and `import` both take.
 #[derive(Debug, Args)]
 pub struct StoreOptions {
@@ -206,6 +209,13 @@ impl<'a> Destination<'a> {
 
     /// Nobody misses an outdated medium, so that one is replaced without a question.
     fn confirm(&self, known: &Medium) -> Result<(), Error> {
+        if known.facts.contains_key(DISKLESS_FACT) {
+            super::warn(format!(
+                "the machines that boot medium `{}` get the new build at their next boot, and the old one is deleted; with \
+                 --name NAME you keep it as the way back",
+                known.name
+            ));
+        }
         if self.options.replace || known.outdated.is_some() {
             return Ok(());
         }

@@ -23,6 +23,17 @@ pub async fn write(
     spared: &BTreeSet<String>,
     call: impl AsyncFn(&str) -> Result<Call, Error>,
 ) -> Result<(), Error> {
+    let outcomes = ask_and_send(context, many, spared, call).await?;
+    outcomes.report(context, many.consent.mode)
+}
+
+/// As [`write`], without the report.
+pub async fn ask_and_send(
+    context: &Context,
+    many: &Many<'_>,
+    spared: &BTreeSet<String>,
+    call: impl AsyncFn(&str) -> Result<Call, Error>,
+) -> Result<Outcomes, Error> {
     let mut names = many.keys(context).await?;
     let mut foreseen: Vec<Value> = names
         .iter()
@@ -43,7 +54,7 @@ pub async fn write(
     outcomes
         .items
         .sort_by(|left, right| left.key.cmp(&right.key));
-    outcomes.report(context, many.consent.mode)
+    Ok(outcomes)
 }
 
 fn in_maintenance(name: &str) -> Value {

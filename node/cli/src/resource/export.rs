@@ -8,7 +8,7 @@ use std::path::Path;
 use muster_client::{Call, Error as ClientError};
 pub use muster_input::yaml::document;
 use muster_input::{PASSWORD_HASH, secrets};
-use muster_model::{Command, HIDDEN, LOCAL, ObjectKind, Role, User};
+use muster_model::{Command, DISKLESS_HOST_KEY, HIDDEN, LOCAL, ObjectKind, Role, User};
 use muster_types::access::WHOAMI;
 use muster_types::fields::{
     ADDED, BOOTENV_BY_JOB, CLAIM, INSTALL, LOCKED, MAINTENANCE, OWNED_BY, PARTIAL, RETIRED,
@@ -53,6 +53,7 @@ impl Export {
                 }
                 machines if kind == ObjectKind::Machine => {
                     let machines = without_bootenvs_of_jobs(context, machines?).await?;
+                    let machines = without_host_keys(machines);
                     export.add(kind, without_secret_user_data(context, machines).await?);
                     export.omissions.count_marks(&out_of_service(context).await);
                 }
@@ -91,13 +92,23 @@ impl Export {
     }
 }
 
+/// Nodes make the host keys of diskless machines, and delete them. A file with a placeholder would then be refused.
+fn without_host_keys(mut machines: Vec<Value>) -> Vec<Value> {
+    for machine in &mut machines {
+        if let Some(params) = machine.get_mut("params").and_then(Value::as_object_mut) {
+            params.retain(|name, value| name != DISKLESS_HOST_KEY || *value != HIDDEN);
+        }
+    }
+    machines
+}
+
 /// The user data of an install is a secret without a declaration. A value in place of its placeholder would be stored unencrypted.
 async fn without_secret_user_data(
     context: &Context,
     mut machines: Vec<Value>,
 ) -> Result<Vec<Value>, Error> {
     const NAME: &str = muster_model::MachineClaim::USER_DATA;
-    let is_secret = |machine: &Value| machine["params"][NAME] == muster_model::HIDDEN;
+    let is_secret = |machine: &Value| machine["params"][NAME] == HIDDEN;
     if !machines.iter().any(is_secret) {
         return Ok(machines);
     }

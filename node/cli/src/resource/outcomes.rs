@@ -125,7 +125,7 @@ impl Outcomes {
         context.printer.table(["KEY", "RESULT"], rows)
     }
 
-    fn verdict(self, mode: Mode) -> Result<(), Error> {
+    pub fn verdict(self, mode: Mode) -> Result<(), Error> {
         let count = |outcome| {
             self.items
                 .iter()

@@ -5,7 +5,9 @@ use muster_input::params::ssh_keys;
 use muster_raft::Keyring;
 use muster_render::machine_token;
 use muster_render::template::{self, Job, NodeView, RenderContext};
-use muster_storage::model::{self, BIOS_PARAM, Machine, RenderedFile, bios_passwords};
+use muster_storage::model::{
+    self, BIOS_PARAM, DISKLESS_HOST_KEY, Machine, RenderedFile, bios_passwords,
+};
 use muster_storage::state::Kept;
 use muster_storage::{Feature, State};
 use serde_json::{Map, Value};
@@ -41,6 +43,9 @@ impl Tree {
         let confirmed = self.confirm(CONFIRM).await;
         let keyring = self.cluster.keyring().map_err(|_| Problem::Interrupted)?;
         let is_good = |token| machine_token::is_good(&self.cluster, machine, token);
+        if client.is_root && token.is_some_and(is_good) {
+            self.provide_host_key(machine, client, &keyring).await?;
+        }
         let (node, nodes) = template::nodes_for(&self.cluster, Some(client.address));
         let found_now = || self.found(machine, path, (client, token), &keyring, (&node, &nodes));
         let mut found = found_now();
@@ -98,6 +103,7 @@ impl Tree {
         keyring: &Keyring,
         (node, nodes): (&NodeView, &[NodeView]),
     ) -> Option<(Found, Provenance)> {
+        let now = self.cluster.now();
         self.cluster.read(|state| {
             let machine = state.machine_with_uuid(uuid)?;
             let is_https = client.visit.protocol == Protocol::Https;
@@ -105,9 +111,20 @@ impl Tree {
             if is_https && !addressee::is_of(state, machine, client.address) {
                 return refused(Problem::Stranger(client.address));
             }
+            if token.is_some() && !client.is_root && state.has_public_boot_token(machine) {
+                return refused(Problem::RootOnly);
+            }
+            let is_diskless = token.is_some() && state.is_diskless(&machine.bootenv);
+            // This node was behind when it looked for the key.
+            if is_diskless && state.lacks_host_key(machine) {
+                return refused(Problem::NoHostKey);
+            }
             let Some((bootenv, file)) = file_of(state, machine, path) else {
                 let mut params = template::params(state, machine, keyring);
                 params.retain(|name, _| !state.is_final_file_secret(uuid, name));
+                if !is_diskless && !state.is_own_param(DISKLESS_HOST_KEY) {
+                    params.remove(DISKLESS_HOST_KEY);
+                }
                 let has_all = path.ends_with(metadata::PARAMS);
                 if has_all {
                     withhold_from_tenant(state, machine, &mut params);
@@ -154,8 +171,11 @@ impl Tree {
                 Job::named(state, &context, template)
             };
             // The text gets the token that was sent and no other: otherwise a token of a boot would be
-            // enough to read that of an install.
-            let token = token.unwrap_or(machine_token::HIDDEN).to_owned();
+            // enough to read that of an install. Only root on a diskless machine gets one that its users do not have.
+            let token = match is_diskless {
+                true => machine_token::issue_for_diskless(state, keyring, uuid, now)?,
+                false => token.unwrap_or(machine_token::HIDDEN).to_owned(),
+            };
             let found = Found::File {
                 open: job(None),
                 whole: job(Some(token)).with_secrets(keyring.clone()),

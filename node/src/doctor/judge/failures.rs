@@ -27,6 +27,14 @@ const INSTALL: FailureKind = FailureKind {
     next: "see `muster machines report NAME` and `muster machines timeline NAME`, then request the install again",
 };
 
+const DISKLESS_BOOT: FailureKind = FailureKind {
+    check: "machines",
+    one: "the diskless OS of machine `NAME` has not started",
+    several: "diskless boots have failed",
+    meaning: "such a machine runs no OS",
+    next: "fix the cause, then run `muster machines power netboot NAME`",
+};
+
 const STALLED_BOOT: FailureKind = FailureKind {
     check: "machines",
     one: "machine `NAME` has stopped in the middle of a boot",
@@ -80,6 +88,7 @@ pub fn findings(facts: &Machines) -> Vec<Finding> {
         |names: &[String]| Vec::from_iter(names.iter().map(|name| (name.clone(), String::new())));
     [
         INSTALL.findings(facts.failed_installs.clone()),
+        DISKLESS_BOOT.findings(facts.failed_diskless_boots.clone()),
         STALLED_BOOT.findings(without_reason(&facts.stalled)),
         POWER_ACTION.findings(facts.failed_power_actions.clone()),
         FLASH.findings(without_reason(&facts.flashes_in_doubt)),

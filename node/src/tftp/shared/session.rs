@@ -159,6 +159,7 @@ impl Session {
         let client = Requester {
             address: self.client.ip(),
             service_address: Some(self.server),
+            is_root: false,
             uefi_http: false,
             visit: Visit::now(Protocol::Tftp),
         };

@@ -56,7 +56,11 @@ pub fn attributes() -> Vec<Attribute> {
         needed("holder", "A name that only this instance has."),
         given("labels", labels, "Only a machine with these labels."),
         given("where", Type::Text, "Only a machine that meets this."),
-        given("bootenv", Type::Text, "The OS to install."),
+        given(
+            "bootenv",
+            Type::Text,
+            "The OS to install, or a diskless one.",
+        ),
         given("ssh_keys", Type::texts(), "Public SSH keys."),
         given(
             "user_data",

@@ -25,6 +25,9 @@ pub fn of_claim(machine: &ClaimedMachine) -> Progress {
         ));
     }
     let look = format!("see `muster machines timeline {name}`");
+    if let Some(why) = &machine.boot_failure {
+        return Progress::Failed(format!("machine `{name}` has not come up: {why}; {look}"));
+    }
     if let Some(install) = &machine.install {
         let (phase, why) = (&install.phase, install.why.as_deref().unwrap_or_default());
         match phase {
@@ -47,6 +50,9 @@ pub fn of_claim(machine: &ClaimedMachine) -> Progress {
     let is_switching = power.is_some_and(|it| matches!(it.phase, Power::Waiting | Power::Running));
     match (machine.install.is_some(), is_switching) {
         (true, _) => Progress::Pending(format!("machine `{name}` is not installed yet; {look}")),
+        (false, _) if machine.awaits_boot.is_some() => {
+            Progress::Pending(format!("machine `{name}` is not up yet; {look}"))
+        }
         (false, true) => Progress::Pending(format!("machine `{name}` is not on yet")),
         (false, false) => Progress::Done,
     }
@@ -109,6 +115,20 @@ mod tests {
     fn a_machine_is_not_ready_before_the_claim_workflow_has_succeeded() {
         for (failure, expected) in [(None, "pending"), (Some("job 7 has failed"), "failed")] {
             let shown = json!({"preparing": true, "preparation_failure": failure});
+            let machine: ClaimedMachine = serde_json::from_value(shown).unwrap();
+            assert_eq!(word(&of_claim(&machine)), expected);
+        }
+    }
+
+    #[test]
+    fn a_diskless_machine_is_ready_when_its_os_has_reported() {
+        for (shown, expected) in [
+            (
+                json!({"awaits_boot": true, "power": {"phase": "done"}}),
+                "pending",
+            ),
+            (json!({"boot_failure": "too little memory"}), "failed"),
+        ] {
             let machine: ClaimedMachine = serde_json::from_value(shown).unwrap();
             assert_eq!(word(&of_claim(&machine)), expected);
         }

@@ -171,6 +171,15 @@ pub enum Admission {
     Install(Attempt),
     /// That of another boot.
     Boot,
+    /// That of a diskless OS, by its end. Since schema 9.
+    Diskless(crate::Timestamp),
+}
+
+impl Admission {
+    /// Whether the credential is kept on a disk, which can be copied to another host.
+    pub fn is_for_disk(self) -> bool {
+        matches!(self, Self::Invitation(_) | Self::Install(_))
+    }
 }
 
 /// How a script has ended.

@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::Command;
-use crate::{Attempt, DeletedMachine, Revision, SetName};
+use crate::{Attempt, DeletedMachine, DisklessReport, NodeId, Revision, Sealed, SetName};
 
 /// A write about the lifecycle of one machine. Twice is the same as once.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -53,6 +53,22 @@ pub enum LifecycleCommand {
         attempt: Attempt,
         /// Each as its type and its data.
         keys: Vec<String>,
+    },
+    /// Stores how a diskless boot has ended. Since schema 9.
+    ReportDisklessBoot {
+        /// The machine.
+        machine: Uuid,
+        /// What it has said.
+        report: Box<DisklessReport>,
+        /// The node that has got the report.
+        node: NodeId,
+    },
+    /// Gives a diskless machine its private SSH host key, unless it has one. Since schema 9.
+    KeepHostKey {
+        /// The name of the machine, for which the key is encrypted.
+        name: String,
+        /// The key.
+        key: Sealed,
     },
 }
 

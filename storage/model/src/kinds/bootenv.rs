@@ -83,6 +83,11 @@ pub struct Bootenv {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     #[schemars(extend("examples" = [true]), transform = kept_by_put)]
     pub confirms_install: bool,
+    /// Whether it is the OS of its machines, and runs from memory. Jobs, claims and installs then treat it like an
+    /// installed OS, and only root on a machine gets its private files.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[schemars(extend("examples" = [false]), transform = kept_by_put)]
+    pub diskless: bool,
 }
 
 /// A file that the boot loader adds to the initramfs.
@@ -156,6 +161,22 @@ impl Bootenv {
     /// Whether an install ends when the machine fetches this path.
     pub fn ends_with_file(&self, path: &str) -> bool {
         self.final_file.as_deref() == Some(path)
+    }
+
+    /// Whether a claim can name it, to give its machines an OS.
+    pub fn provides_os(&self) -> bool {
+        self.installs || self.diskless
+    }
+
+    fn check_diskless(&self) -> Result<(), Rejection> {
+        let problem = match self.diskless {
+            true if self.installs => "a bootenv cannot both install and be diskless",
+            true if self.initrds_from(InitrdSource::File).next().is_some() => {
+                "a boot loader cannot fetch the files of a diskless OS; leave out the named initrds with `source: file`"
+            }
+            _ => return Ok(()),
+        };
+        Err(invalid("diskless", problem))
     }
 
     fn check_final_file(&self) -> Result<(), Rejection> {
@@ -255,6 +276,7 @@ impl Kind for Bootenv {
             .chain(loaded.chain(files).filter_map(Result::err))
             .chain(self.check_named_initrds().err())
             .chain(self.check_final_file().err())
+            .chain(self.check_diskless().err())
             .collect()
     }
 }

@@ -30,6 +30,9 @@ pub struct Agents {
     pub install: Option<Revision>,
     /// When the token of another boot was last traded.
     pub booted_at: Option<Timestamp>,
+    /// The end of the last token of a diskless OS that was traded. Since schema 9.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub diskless_token_end: Option<Timestamp>,
 }
 
 /// The secret of one agent.
@@ -42,6 +45,9 @@ pub struct Credential {
     pub since: Timestamp,
     /// At which revision.
     pub revision: Revision,
+    /// Whether the agent runs in a diskless OS. That is in memory, but counts as the machine's system. Since schema 9.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_diskless: bool,
 }
 
 /// What tells a host from one with a copy of its disk. Since schema 6.
@@ -110,6 +116,9 @@ impl fmt::Display for AgentHost {
 pub struct AgentProcess {
     /// Where it runs.
     pub environment: Environment,
+    /// Whether that system is a diskless OS. Since schema 9.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_diskless: bool,
     /// The id of this boot of its machine.
     pub boot: Uuid,
     /// A random id that it chose at its start.
@@ -137,7 +146,18 @@ impl Agents {
             (self.memory, Environment::Memory),
         ];
         both.into_iter().find_map(|(credential, environment)| {
-            (credential?.hash == *hash).then_some(environment)
+            let credential = credential.filter(|known| known.hash == *hash)?;
+            Some(if credential.is_diskless {
+                Environment::System
+            } else {
+                environment
+            })
         })
+    }
+
+    /// Whether the agent with this secret runs in a diskless OS.
+    pub fn is_diskless(&self, hash: &Sha256) -> bool {
+        self.memory
+            .is_some_and(|known| known.is_diskless && known.hash == *hash)
     }
 }

@@ -34,6 +34,9 @@ pub struct DiskState {
     /// Whether its OS, or its former one, was installed with static addresses from the param `network`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_static_addresses: bool,
+    /// How its OS opens encrypted volumes, if it has any.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub unlock: Option<DiskUnlock>,
     /// While it is partly written: whether an installer has come far enough to write.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub may_be_written: bool,
@@ -46,6 +49,16 @@ pub struct DiskState {
     /// Whether it is a SAN or USB disk. Such a disk may be missing from one inventory, and be back in the next.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_external: bool,
+}
+
+/// How an OS opens its encrypted volumes at a boot.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum DiskUnlock {
+    /// A person types the passphrase.
+    Passphrase,
+    /// They are bound to Tang servers or a TPM.
+    Automatic,
 }
 
 /// A medium as it was when an OS was installed from it.
@@ -242,6 +255,18 @@ impl Lifecycle {
         };
         used.extend(written.map(|(serial, _)| serial.as_str()));
         used
+    }
+
+    /// A diskless OS has no disk of its own, so its user may write to each built-in one.
+    pub fn open_to_diskless_os(&mut self, hardware: Option<&Hardware>) {
+        for disk in built_in(hardware) {
+            if let Some(entry) = self
+                .entry_of(disk)
+                .filter(|entry| entry.contents == DiskContents::Erased)
+            {
+                entry.replace(DiskState::default());
+            }
+        }
     }
 
     /// An installer takes a SAN disk like any other, but a USB disk only by its serial or WWN.

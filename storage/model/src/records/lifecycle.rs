@@ -5,7 +5,9 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
-use crate::{Actor, Bmc, DiskState, KeptPassword, Mac, Machine, Revision, Sealed, Timestamp};
+use crate::{
+    Actor, Bmc, DiskState, DisklessBoot, KeptPassword, Mac, Machine, Revision, Sealed, Timestamp,
+};
 
 /// What is on the disks of a machine, and whether it is in service.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -24,6 +26,9 @@ pub struct Lifecycle {
     /// The public SSH host keys that its OS has reported, each as its type and its data.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub host_keys: Vec<String>,
+    /// Its last diskless boot, until it boots something else.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub diskless: Option<Box<DisklessBoot>>,
     /// Set while it is in maintenance.
     pub maintenance: Option<ServiceNote>,
     /// Set if it is retired.

@@ -27,6 +27,16 @@ pub struct Sealed {
     pub octets: Octets,
 }
 
+impl Sealed {
+    /// How many more octets it has than its secret: the nonce and the tag.
+    pub const OVERHEAD: usize = 40;
+
+    /// Whether the secret is the JSON of an empty text. Its length tells that without a key.
+    pub fn is_empty_text(&self) -> bool {
+        self.octets.0.len() == Self::OVERHEAD + r#""""#.len()
+    }
+}
+
 impl fmt::Debug for Sealed {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "Sealed(by key {})", self.key)

@@ -2,8 +2,10 @@
 //! machine stands, and `deleted` keeps what a deletion would lose.
 
 mod deleted;
+mod diskless;
 mod disks;
 mod earlier_schemas;
+pub(super) mod encryption;
 mod host_keys;
 mod status;
 mod table;
@@ -83,6 +85,14 @@ impl State {
                 attempt,
                 keys,
             } => self.store_host_keys(*machine, *attempt, keys)?,
+            LifecycleCommand::ReportDisklessBoot {
+                machine,
+                report,
+                node,
+            } => self.store_diskless_report(context, *machine, report, *node)?,
+            LifecycleCommand::KeepHostKey { name, key } => {
+                self.store_host_key(context, name, key)?
+            }
         }
         Ok(Effect::Done)
     }

@@ -4,7 +4,7 @@
   import HealthState from '../../parts/HealthState.svelte';
   import { joined, modelOf, summaryOf } from '../../site/hardware';
   import type { Health } from '../../site/health';
-  import { installedOs, type Machine } from '../../site/machine';
+  import { installedOs, runningDiskless, type Machine } from '../../site/machine';
   import { query } from '../../site/query.svelte';
   import { route, to } from '../../site/route.svelte';
   import { session } from '../../site/session.svelte';
@@ -17,6 +17,7 @@
 
   const { machine, health, on }: { machine: Machine; health?: Health; on: () => string[] } = $props();
   const { name, disk } = $derived(machine);
+  const since = $derived((runningDiskless(machine) ?? disk)?.since);
   const found = query(() => name && (() => searchInventory(name)), { on: () => on(), restMs: 2000 });
   const hardware = $derived(found.value?.items[0]?.hardware);
 </script>
@@ -27,7 +28,7 @@
     <dt>OS</dt>
     <dd>
       {installedOs(machine) ?? WITHOUT_OS[disk?.contents ?? ''] ?? 'None on record'}
-      {#if disk?.since}<span class="muted">· <Ago time={disk.since} /></span>{/if}
+      {#if since}<span class="muted">· <Ago time={since} /></span>{/if}
     </dd>
     {#if machine.address || !machine.addresses6?.length}
       <dt>Address</dt>

@@ -1,13 +1,16 @@
-//! The systems `image`, `rescue` and `memtest`, with the commands of their guides in `docs/guides/os/`.
+//! The systems `image`, `diskless`, `rescue` and `memtest`, with the commands of their guides in `docs/guides/os/`.
 
 mod bond;
 mod checks;
+mod containers;
 mod debian;
+mod diskless;
 mod memtest;
 mod own;
 mod repository;
 mod rescue;
 mod root;
+mod unlock;
 mod user_data;
 
 use std::fs::File;
@@ -59,6 +62,10 @@ impl Site {
     /// Adds a medium, and sets the params with which the story sees the machine and logs in.
     fn add(&self, arguments: &str) -> Result<()> {
         self.muster(&format!("media add {arguments}"))?;
+        self.set_access()
+    }
+
+    fn set_access(&self) -> Result<()> {
         let key = self.file("key.pub");
         self.muster(&format!(
             "params set ssh_authorized_keys -f {}",
@@ -68,12 +75,35 @@ impl Site {
         self.set("console", "ttyS0,115200n8")
     }
 
+    /// Lets `web1` boot and run on a bond with one member.
+    fn use_bond(&self) -> Result<()> {
+        let network = format!(
+            "{{ethernets: {{port: {{match: {{macaddress: '{MAC}'}}}}}}, \
+             bonds: {{uplink: {{interfaces: [port], macaddress: '{MAC}', dhcp4: true, parameters: {{mode: active-backup}}}}}}}}"
+        );
+        for (param, value) in [
+            ("network", network.as_str()),
+            ("install-interface", "uplink"),
+        ] {
+            self.0
+                .muster(&["params", "set", param, value, "--machine", "web1"])?;
+        }
+        Ok(())
+    }
+
     /// Root at the address that `web1` has leased.
     fn root(&self) -> Result<String> {
+        self.root_at(MAC)
+    }
+
+    fn root_at(&self, mac: &str) -> Result<String> {
         let leases: Vec<Value> = self.cluster.cli(&["leases", "list"])?.json()?;
-        let lease = leases.iter().find(|lease| lease["mac"] == MAC);
+        let lease = leases.iter().find(|lease| lease["mac"] == mac);
         let address = lease.and_then(|lease| lease["address"].as_str());
-        Ok(format!("root@{}", address.context("web1 has no lease")?))
+        Ok(format!(
+            "root@{}",
+            address.with_context(|| format!("{mac} has no lease"))?
+        ))
     }
 
     /// Runs a script on the operator's host, among the files of the story.
@@ -109,7 +139,8 @@ impl Site {
         disks: &[&str],
         mut arguments: Vec<String>,
     ) -> Result<Machine> {
-        arguments.extend(["-m".to_owned(), "1024".to_owned()]);
+        // QEMU takes the last size.
+        arguments.splice(..0, ["-m".to_owned(), "1024".to_owned()]);
         for (place, serial) in (2..).zip(disks) {
             let file = self.file(serial);
             let size = if serial.ends_with("-4kn") { 4096 } else { 512 };

@@ -5,7 +5,7 @@ use anyhow::{Result, ensure};
 use super::{Site, has_all};
 
 /// A root file system of empty files, which has all that the checks look for.
-const MOCK_ROOT: &str = "
+pub(super) const MOCK_ROOT: &str = "
 mkdir -p root/etc root/boot root/usr/bin root/usr/sbin root/usr/lib64 root/usr/lib/grub/i386-pc
 cd root
 touch etc/debian_version etc/os-release boot/vmlinuz-6.1.0-1-amd64 usr/lib64/ld-linux-x86-64.so.2 usr/bin/cloud-init

@@ -1,12 +1,25 @@
 {#- The initramfs and GRUB of Debian and Ubuntu. -#}
 {%- set arguments %}{% include "common/kernel-args" %}{% endset -%}
 mdadm_conf=/etc/mdadm/mdadm.conf
+{%- if unlocks %}
+
+{% include "image/root/unlock-initramfs.sh" %}
+{%- endif %}
 
 write_initramfs() {
     if [ -e /target/usr/bin/dracut ]; then
+        {%- if unlocks %}
+        muster_unlock_by_dracut /target
+        # dracut opens only those volumes of crypttab that the root needs.
+        sed -i 's/ luks$/ luks,force/' /target/etc/crypttab
+        echo "kernel_cmdline+=\" $(muster_luks_arguments /target) \"" >>/target/etc/dracut.conf.d/muster-unlock.conf
+        {%- endif %}
         in_target dracut --force --regenerate-all --hostonly --hostonly-cmdline
         return
     fi
+    {%- if unlocks %}
+    unlock_by_initramfs_tools
+    {%- endif %}
     mkdir -p /target/etc/initramfs-tools/conf.d
     echo RESUME=none >/target/etc/initramfs-tools/conf.d/resume
     for kernel in /target/boot/vmlinuz-*; do

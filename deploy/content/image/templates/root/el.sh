@@ -6,6 +6,11 @@ mdadm_conf=/etc/mdadm.conf
 write_initramfs() {
     # Such an initramfs has no crypttab, and names each device like this.
     sed -i -E 's/^[^ ]+ UUID=([^ ]+)/luks-\1 UUID=\1/' /target/etc/crypttab
+    {%- if unlocks %}
+    muster_unlock_by_dracut /target
+    # Kept volumes too are opened while the initramfs has the network.
+    grep -v '^rd\.lvm' "$muster_storage/kept/arguments" >>"$muster_storage/erased/arguments" || true
+    {%- endif %}
     in_target dracut --force --regenerate-all --no-hostonly
     # The files that this script has written have no SELinux labels. Those on kept disks keep theirs.
     : >/target/.autorelabel

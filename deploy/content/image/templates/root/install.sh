@@ -1,6 +1,7 @@
 {#- Installs a root archive. It runs in the rescue system, in place of that system's own script. -#}
 {%- if medium.facts.root -%}
 {%- set builds_all = true -%}
+{%- set unlocks = params["install-unlock"] and (params["install-unlock"].tang or params["install-unlock"].tpm) or false -%}
 {%- set system = [group for group in storage_plan.groups if group.is_system] | first -%}
 {% include "common/report.sh" %}
 {% include "common/redact.sh" %}
@@ -14,7 +15,11 @@
 {% include "common/boot-order.sh" %}
 {% include "common/host-keys.sh" %}
 {% include "image/root/archive.sh" %}
+{% include "image/first-boot.sh" %}
 {% include "image/root/system.sh" %}
+{%- if unlocks %}
+{% include "common/unlock.sh" %}
+{%- endif %}
 {% if medium.facts.family == "debian" %}{% include "image/root/debian.sh" %}{% else %}{% include "image/root/el.sh" %}{% endif %}
 {%- if params["install-passphrase"] %}
 {% include "common/secret.sh" %}
@@ -72,6 +77,13 @@ prepare() {
     system_disks=$members{{ system.number }}
     check_room
     pieces 1 >/dev/null || again "no node sends the root archive"
+    {%- if unlocks %}
+    muster_check_unlock
+    for url in{% for url in medium.urls %} {{ url | shell }}{% endfor %}; do
+        curl -fgsS -m 20 -o network-arguments.sh "$url/network-arguments.sh" && return
+    done
+    again "no node sent network-arguments.sh"
+    {%- endif %}
 }
 
 build_storage() {
@@ -93,8 +105,13 @@ run_steps() {
     unpack_archive
     enter_target
     configure_storage
+    leave_container
     configure_cloud_init
     muster_host_keys /target
+    {%- if unlocks %}
+    tell "binding the encrypted volumes"
+    muster_bind_volumes /target "$muster_key_file"
+    {%- endif %}
     tell "writing the initramfs and the boot loader"
     write_initramfs
     write_boot_loader

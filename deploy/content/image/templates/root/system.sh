@@ -34,23 +34,6 @@ configure_storage() {
     rm -f /target/etc/lvm/devices/system.devices
 }
 
-# Removes what the archive has of the machine on which it was made, and of MAAS.
-configure_cloud_init() {
-    settings=/target/etc/cloud/cloud.cfg.d seed=/target/var/lib/cloud/seed/nocloud
-    rm -rf /target/curtin /target/var/lib/cloud/instance* /target/var/lib/cloud/seed /target/etc/ssh/ssh_host_* \
-        /target/etc/cloud/cloud-init.disabled $settings/99-installer.cfg $settings/subiquity-disable-cloudinit-networking.cfg \
-        /target/etc/netplan/00-installer-config*.yaml /target/etc/machine-id
-    : >/target/etc/machine-id
-    # The templates of packer-maas leave users with published passwords, who may use sudo.
-    sed -i -E 's/^([^:]*):([^!*])/\1:!\2/' /target/etc/shadow
-    mkdir -p $settings $seed
-    install -m 600 seed/* $seed/
-    # cloud-init looks for its data source before /var is mounted.
-    echo 'datasource: NoCloud' >/target/etc/cloud/ds-identify.cfg
-    printf '%s\n' 'datasource_list: [NoCloud, None]' 'datasource: {NoCloud: {fs_label: null}}' 'growpart: {mode: "off"}' \
-        'resize_rootfs: false' 'grub_dpkg: {enabled: false}' >$settings/99_zz_muster.cfg
-}
-
 # Prints the folder of the EFI system partition that has the loaders of the OS.
 vendor_folder() (
     for grub in /target/boot/efi/EFI/*/"grub$efi_arch.efi"; do

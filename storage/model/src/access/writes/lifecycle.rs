@@ -34,7 +34,10 @@ impl Check<'_> {
                         .require(Verb::Delete, &Target::any(Scope::MACHINES)),
                 }
             }
-            LifecycleCommand::ResealSecrets(_) | LifecycleCommand::ReportHostKeys { .. } => self
+            LifecycleCommand::ResealSecrets(_)
+            | LifecycleCommand::ReportHostKeys { .. }
+            | LifecycleCommand::ReportDisklessBoot { .. }
+            | LifecycleCommand::KeepHostKey { .. } => self
                 .rights
                 .require(Verb::Admin, &Target::all(Scope::Cluster)),
         }

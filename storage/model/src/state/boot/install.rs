@@ -199,6 +199,10 @@ impl State {
         }
         let attempts = attempts.unwrap_or_else(|| self.settings().install_attempts);
         check_attempts("attempts", attempts)?;
+        // Otherwise a cancel would take a machine that has left its diskless OS back to it.
+        if machine.bootenv == LOCAL {
+            self.end_diskless_boot(context, uuid, LOCAL, context.at);
+        }
         let install = Install {
             machine: uuid,
             order: context.revision,
@@ -237,6 +241,18 @@ impl State {
             ),
         };
         Err(invalid("bootenv", &advice))
+    }
+
+    /// Refuses a bootenv that a claim cannot give the machine with this name.
+    pub(in crate::state) fn check_provides_os(
+        &self,
+        bootenv: &str,
+        machine: &str,
+    ) -> Result<(), Rejection> {
+        match self.is_diskless(bootenv) {
+            true => Ok(()),
+            false => self.check_installs(bootenv, machine),
+        }
     }
 
     pub(in crate::state) fn open_attempt(
@@ -459,7 +475,7 @@ impl State {
         }
     }
 
-    /// Ends an install. Its machine boots the disk from now on.
+    /// Ends an install. Its machine boots the disk from now on, unless it still runs a diskless OS.
     pub(in crate::state) fn end_install(
         &mut self,
         context: Context<'_>,
@@ -468,7 +484,15 @@ impl State {
         why: &str,
         node: Option<NodeId>,
     ) -> Install {
-        self.set_bootenv(context, install.machine, LOCAL);
+        let running = self.running_diskless(install.machine);
+        let bootenv = running
+            .map(|boot| boot.report.bootenv.clone())
+            .filter(|bootenv| phase == InstallPhase::Cancelled && self.is_diskless(bootenv));
+        self.set_bootenv(
+            context,
+            install.machine,
+            bootenv.as_deref().unwrap_or(LOCAL),
+        );
         self.conclude(context, install, phase, why, node)
     }
 

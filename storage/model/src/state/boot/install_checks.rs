@@ -5,6 +5,7 @@ use serde_json::Value;
 
 use crate::layout::{INSTALL_STORAGE, REMAINING_DISKS, StorageLayout};
 use crate::records::listed_serials;
+use crate::state::lifecycle::encryption::{INSTALL_UNLOCK, binds};
 use crate::state::table::State;
 use crate::{Bootenv, Feature, Machine, ObjectKind};
 
@@ -39,6 +40,7 @@ impl State {
             ));
         }
         findings.errors.extend(self.unread_layout(bootenv, param));
+        findings.errors.extend(self.unread_unlock(bootenv, param));
         self.check_layout(machine, bootenv, param, &mut findings);
         findings
             .errors
@@ -79,9 +81,19 @@ impl State {
             && self.builds_on_common(ObjectKind::Bootenv, &bootenv.name);
         let layout =
             StorageLayout::read(param(self.install_param(INSTALL_STORAGE)).filter(|_| is_unread)?);
-        layout.ok()?.map(|_| {
-            format!("the installed content packs are too old for param `{INSTALL_STORAGE}`, and would ignore it; run `muster content upgrade`")
-        })
+        layout.ok()?.map(|_| too_old_for(INSTALL_STORAGE))
+    }
+
+    /// The packs of 0.7.0 would install a machine that asks for its passphrase.
+    fn unread_unlock<'a>(
+        &self,
+        bootenv: &Bootenv,
+        param: impl Fn(&str) -> Option<&'a Value>,
+    ) -> Option<String> {
+        let name = self.install_param(INSTALL_UNLOCK);
+        let is_unread =
+            self.param(name).is_none() && self.builds_on_common(ObjectKind::Bootenv, &bootenv.name);
+        (is_unread && param(name).is_some_and(binds)).then(|| too_old_for(name))
     }
 
     fn check_layout<'a>(
@@ -155,4 +167,10 @@ impl State {
             )
         })
     }
+}
+
+fn too_old_for(param: &str) -> String {
+    format!(
+        "the installed content packs are too old for param `{param}`, and would ignore it; run `muster content upgrade`"
+    )
 }

@@ -145,9 +145,14 @@ impl State {
     pub(in crate::state) fn user_of_medium(&self, medium: &Medium) -> Option<String> {
         let name = &medium.name;
         let boots_it = |bootenv, machine| self.medium_of(bootenv, machine) == Some(medium);
+        // It is the way back from an update that is under way.
+        let runs_it = |machine: &Machine| {
+            let boot = self.running_diskless(machine.uuid);
+            boot.is_some_and(|boot| boot.report.medium.as_ref() == Some(name))
+        };
         if let Some(machine) = self
             .all::<Machine>()
-            .find(|it| boots_it(&it.bootenv, Some(*it)))
+            .find(|it| boots_it(&it.bootenv, Some(*it)) || runs_it(it))
         {
             return Some(format!("machine `{}`", machine.name));
         }

@@ -179,6 +179,9 @@ impl State {
             ..2 => at,
             _ => at.min(context.at),
         };
+        if let Step::Script { boots, .. } = &step {
+            self.end_diskless_boot(context, machine, boots, at);
+        }
         let known = self.timelines.get(&machine);
         let mut timeline = known.map_or_else(|| empty(machine), |known| (**known).clone());
         if !self.is_overtaken(&timeline, at, &step) {

@@ -50,6 +50,7 @@ impl State {
             if self.supports(Feature::MachineUses) && self.reports.contains_key(&machine) {
                 self.put(RowKey::Report(machine), None);
             }
+            self.delete_host_key(context, machine);
             let held = Pooled {
                 phase: PoolPhase::Held,
                 holder: Some(claim.holder.clone()),
@@ -62,7 +63,9 @@ impl State {
             };
             let (bootenv, known) = (claim.bootenv.as_deref(), self.named_machine(machine)?);
             if let Some(job) = self.claim_job(order, &claim.user, known) {
-                bootenv.map_or(Ok(()), |bootenv| self.check_installs(bootenv, &known.name))?;
+                bootenv.map_or(Ok(()), |bootenv| {
+                    self.check_provides_os(bootenv, &known.name)
+                })?;
                 self.begin_handover(context, held, &job, order.power)?;
             } else {
                 self.write_pooled(context, held);
@@ -116,7 +119,7 @@ impl State {
         self.check_room(Budget::Claims, known.map_or(0, row_cost), cost)
     }
 
-    /// Orders the install and the power that a claim brings.
+    /// Orders the OS and the power that a claim brings.
     pub(super) fn start_claimed(
         &mut self,
         context: Context<'_>,
@@ -124,8 +127,12 @@ impl State {
         bootenv: Option<&str>,
         power: bool,
     ) -> Result<(), Rejection> {
-        if let Some(bootenv) = bootenv {
-            self.order_install(context, machine, bootenv, None)?;
+        match bootenv {
+            Some(bootenv) if self.is_diskless(bootenv) => {
+                self.order_diskless(context, machine, bootenv)?
+            }
+            Some(bootenv) => drop(self.order_install(context, machine, bootenv, None)?),
+            None => {}
         }
         if !power || self.named_machine(machine)?.bmc.is_none() {
             return Ok(());

@@ -79,7 +79,7 @@ impl State {
                 )),
             };
             obstacle.map_or(Ok(()), |why| Err(Rejection::Conflict(why)))?;
-            self.check_installs(&order.bootenv, name)?;
+            self.check_provides_os(&order.bootenv, name)?;
         }
         Ok(())
     }

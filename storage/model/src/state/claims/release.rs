@@ -222,7 +222,7 @@ impl State {
         }
     }
 
-    /// The bootenv of the last install of a claim, if it has failed. Only a success clears an earlier answer.
+    /// The bootenv of the last install or diskless boot of a claim, if it has failed. Only a success clears an earlier answer.
     fn failed_install_of(&self, pooled: &Pooled) -> Option<String> {
         if !self.supports(Feature::MachineUses) || !pooled.is_held() {
             return pooled.failed_install.clone();
@@ -235,6 +235,14 @@ impl State {
                 .get::<MachinePool>(&pooled.pool)?
                 .claim_workflow
                 .clone();
+        }
+        let boot = self.diskless_boot(pooled.machine);
+        if let Some(boot) = boot.filter(|boot| !boot.is_outdated && boot.at >= pooled.since) {
+            return boot
+                .report
+                .failure
+                .is_some()
+                .then(|| boot.report.bootenv.clone());
         }
         let install = self.install(pooled.machine);
         match install.filter(|install| install.order >= pooled.revision) {
@@ -283,6 +291,7 @@ impl State {
         if machine != *known {
             self.write_object(context, Object::Machine(machine));
         }
+        self.delete_host_key(context, pooled.machine);
         let Some(holder) = pooled.holder.as_ref().filter(|_| pooled.is_held()) else {
             return Ok(());
         };

@@ -9,8 +9,8 @@ use crate::records::listed_serials;
 use crate::state::jobs::{ERASE_DISKS, serials_to_erase};
 use crate::state::table::State;
 use crate::{
-    Bootenv, DiskChoice, DiskContents, DiskState, Feature, INSTALL_DISK, Job, Lifecycle, Machine,
-    MachinePool, PoolPhase, Pooled, Run,
+    Bootenv, Disk, DiskChoice, DiskContents, DiskState, Feature, Hardware, INSTALL_DISK, Job,
+    Lifecycle, Machine, MachinePool, PoolPhase, Pooled, Run,
 };
 
 impl State {
@@ -39,14 +39,17 @@ impl State {
                 .get(name)
                 .or_else(|| self.plain_param_without_claim(Some(machine), name))
         };
-        match bootenv
-            .as_ref()
-            .and_then(|name| self.bootenv(name))
-            .filter(|bootenv| bootenv.installs)
-        {
-            Some(bootenv) => self.spared_after_install(machine, bootenv, param),
-            None => self.spared_by_next_release(machine, &self.lifecycle(machine.uuid)),
+        let mut disks = self.lifecycle(machine.uuid);
+        match bootenv.as_ref().and_then(|name| self.bootenv(name)) {
+            Some(bootenv) if bootenv.installs => {
+                return self.spared_after_install(machine, bootenv, param);
+            }
+            Some(bootenv) if bootenv.diskless => disks
+                .to_mut()
+                .open_to_diskless_os(self.hardware(machine.uuid)),
+            _ => {}
         }
+        self.spared_by_next_release(machine, &disks)
     }
 
     /// Why the release of a machine would fail after an install with these params.
@@ -136,6 +139,17 @@ impl State {
             .iter()
             .any(|run| plan.job.erases_any(run))
             .then(|| format!("a release would not erase {why}"))
+    }
+
+    /// Whether a job is the release of a machine that is known to have no disk of its own, so that there is nothing to erase.
+    pub(in crate::state) fn releases_without_disks(&self, job: &Job, machine: &Machine) -> bool {
+        let is_release = |pooled: &Pooled| job.ordered_by == MachinePool::actor(&pooled.pool);
+        let has_none = |hardware: &Hardware| {
+            hardware.driverless.is_empty() && !hardware.disks.iter().any(Disk::is_built_in)
+        };
+        self.supports(Feature::Diskless)
+            && self.pooled(machine.uuid).is_some_and(is_release)
+            && self.hardware(machine.uuid).is_some_and(has_none)
     }
 
     /// Why a job must not start, if it is a release whose erase would leave data behind.

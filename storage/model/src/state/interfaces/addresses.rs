@@ -8,7 +8,7 @@ use super::NetworkSource;
 use crate::netplan::{DeclaredNetwork, InterfaceKind};
 use crate::state::dns::host_names::os_host_name;
 use crate::state::table::State;
-use crate::{Feature, LOCAL, Mac, Machine, Timestamp, Zone};
+use crate::{Feature, Mac, Machine, Timestamp, Zone};
 
 /// The most machines with one static address that are looked at. A claim can give it to a thousand.
 const SHARERS_MAX: usize = 8;
@@ -190,15 +190,19 @@ impl State {
         let mut found = StaticAddresses::default();
         let is_installing = self.active_install(machine.uuid).is_some();
         let network = self.network_of(machine);
-        let Some((source, network)) = network.filter(|_| is_installing || machine.bootenv == LOCAL)
+        let Some((source, network)) =
+            network.filter(|_| is_installing || self.is_own_os(&machine.bootenv))
         else {
             return found;
         };
+        let lifecycle = self.lifecycle(machine.uuid);
         let is_certain = is_installing
-            || self
-                .lifecycle(machine.uuid)
-                .all_disks()
-                .any(|disk| disk.has_static_addresses);
+            || match self.is_diskless(&machine.bootenv) {
+                true => self
+                    .running_diskless(machine.uuid)
+                    .is_some_and(|boot| boot.has_static_addresses),
+                false => lifecycle.all_disks().any(|disk| disk.has_static_addresses),
+            };
         let is_of_tenant = self.networks.is_of_tenant(source);
         let has_lease_in = |prefix: IpNet| {
             dynamic.iter().any(|other| {

@@ -70,7 +70,8 @@ impl State {
             .machine_with_uuid(run.worker())
             .is_some_and(|it| it.bootenv == LOCAL);
         let leaves_memory = matches!(job.work(run.step), Some(Work::Boot(_) | Work::Install(_)));
-        if by.environment == Environment::Memory && is_on_disk && !leaves_memory {
+        let is_in_memory = by.environment == Environment::Memory || by.is_diskless;
+        if is_in_memory && is_on_disk && !leaves_memory {
             return AgentAction::Wait;
         }
         let (machine, delegate) = (run.machine, run.delegate);
@@ -192,13 +193,31 @@ impl State {
             .power(run.machine)
             .is_some_and(|it| it.open_order().is_some());
         let memory = self.agents_of(run.machine).and_then(|it| it.memory);
+        let is_new = memory.is_some_and(|it| Some(it.revision) > run.order);
         !is_switching
             && match by.environment {
+                Environment::System if by.is_diskless => self.is_diskless(bootenv) && is_new,
                 Environment::System => bootenv == LOCAL,
-                Environment::Memory => {
-                    bootenv != LOCAL && memory.is_some_and(|it| Some(it.revision) > run.order)
-                }
+                Environment::Memory => !self.is_own_os(bootenv) && is_new,
             }
+    }
+
+    /// A machine has said that its diskless OS cannot start. So a step that has restarted it need not wait any longer.
+    pub(in crate::state) fn fail_restart(
+        &mut self,
+        context: Context<'_>,
+        machine: Uuid,
+        why: &str,
+    ) {
+        let Some((job, run)) = self.work_of(machine) else {
+            return;
+        };
+        let restarts = run.after_reboot.is_some()
+            || matches!(job.work(run.step), Some(Work::Reboot | Work::Boot(_)));
+        if restarts && run.phase == RunPhase::Running {
+            self.fail_step(context, &job, run, why);
+            self.settle_job(context, &job);
+        }
     }
 
     /// `agent` is the machine of the agent, and its process.

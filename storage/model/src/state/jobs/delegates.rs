@@ -7,7 +7,7 @@ use super::variables::Variables;
 use crate::command::StepReport;
 use crate::expression::When;
 use crate::state::table::{Context, State};
-use crate::{Environment, Feature, Job, LOCAL, Machine, NextAction, Run, RunPhase, StepOutcome};
+use crate::{Environment, Feature, Job, Machine, NextAction, Run, RunPhase, StepOutcome};
 
 /// With this output, a script that asks to run again asks for another delegate.
 const DECLINE: &str = "muster-decline";
@@ -98,8 +98,9 @@ impl State {
             self.has_agent(machine)
                 && self.lock(machine.uuid).is_none()
                 && self.active_install(machine.uuid).is_none()
-                && runs_in
-                    .is_none_or(|it| (it == Environment::System) == (machine.bootenv == LOCAL))
+                && runs_in.is_none_or(|it| {
+                    (it == Environment::System) == self.is_own_os(&machine.bootenv)
+                })
         };
         let mut candidates = Vec::new();
         for machine in self.runnable(self.user_of_job(job), machines.filter(is_free)) {
@@ -127,7 +128,7 @@ impl State {
             run.tried.contains(&candidate),
             was_silent,
             self.machine_with_uuid(candidate)
-                .is_some_and(|it| it.bootenv != LOCAL),
+                .is_some_and(|it| !self.is_own_os(&it.bootenv)),
             candidate == run.machine,
             last_failure.filter(|_| self.supports(Feature::JobRecovery)),
             has_own_step,

@@ -8,7 +8,7 @@ use crate::command::{Admission, Rejection};
 use crate::state::row::{Row, RowKey};
 use crate::state::table::{Context, State};
 use crate::{
-    AgentHost, Agents, Credential, InstallPhase, LOCAL, Machine, Revision, Sha256, Step, Timestamp,
+    AgentHost, Agents, Credential, InstallPhase, Machine, Revision, Sha256, Step, Timestamp,
 };
 
 /// The param that gives an installed system the agent.
@@ -39,12 +39,18 @@ impl State {
                         .as_ref()
                         .is_some_and(|it| now < it.at.plus_secs(Agents::TOKEN_SECS))
             }),
+            // This needs nothing in the timeline, so a machine that has booted without a quorum enrolls later.
+            Admission::Diskless(token_end) => self.machine_with_uuid(machine).is_some_and(|it| {
+                (self.is_diskless(&it.bootenv) || self.running_diskless(machine).is_some())
+                    && self.wants_agent(it)
+                    && agents.diskless_token_end < Some(token_end)
+            }),
             // The token of a boot is the same for an hour, so each script that a node has served admits one agent.
             Admission::Boot => {
                 let bootenv = self
                     .machine_with_uuid(machine)
                     .map(|it| &it.bootenv)
-                    .filter(|it| *it != LOCAL);
+                    .filter(|it| !self.is_own_os(it));
                 let mut facts = self.timeline(machine).into_iter().flat_map(|it| &it.facts);
                 facts.any(|fact| {
                     matches!(&fact.step, Step::Script { boots, attempt: None, .. } if Some(boots) == bootenv)
@@ -176,8 +182,9 @@ impl State {
             hash,
             since: context.at,
             revision: context.revision,
+            is_diskless: matches!(by, Admission::Diskless(_)),
         });
-        if by != Admission::Boot {
+        if by.is_for_disk() {
             agents.host = None;
         }
         match by {
@@ -190,6 +197,10 @@ impl State {
                 (agents.system, agents.install) = (credential, Some(attempt.order))
             }
             Admission::Boot => (agents.memory, agents.booted_at) = (credential, Some(context.at)),
+            Admission::Diskless(token_end) => {
+                (agents.memory, agents.diskless_token_end) = (credential, Some(token_end));
+                agents.booted_at = Some(context.at);
+            }
         }
         self.put_agents(agents);
         Ok(())

@@ -12,10 +12,13 @@ use crate::{
 
 impl State {
     /// Whether a machine has its bootenv from a step `boot`: of the job that it is in, or of its release. Such a bootenv
-    /// is not configuration.
+    /// is not configuration, and neither is the diskless one of its claim.
     pub fn has_bootenv_by_job(&self, machine: &Machine) -> bool {
         let pooled = self.pooled(machine.uuid);
         if pooled.is_some_and(|pooled| pooled.left_in.as_ref() == Some(&machine.bootenv)) {
+            return true;
+        }
+        if self.is_diskless_by_claim(machine) {
             return true;
         }
         let release = || Some(&**self.run_of(pooled?.job?, machine.uuid)?);

@@ -84,15 +84,7 @@ impl<'a> Variables<'a> {
             Variable::MachineName => Known::text(&self.machine.name),
             Variable::HasAgent => Known::Value(self.state.has_agent(self.machine).into()),
             Variable::HasController => Known::Value(self.has_controller().into()),
-            Variable::HasOs => {
-                let lifecycle = self.state.lifecycle(self.machine.uuid);
-                Known::Value(
-                    lifecycle
-                        .all_disks()
-                        .any(|disk| disk.last_os().is_some())
-                        .into(),
-                )
-            }
+            Variable::HasOs => Known::Value(self.state.has_os(self.machine.uuid).into()),
             Variable::JobFailed => {
                 Known::Value(self.run.is_some_and(|it| it.failure.is_some()).into())
             }

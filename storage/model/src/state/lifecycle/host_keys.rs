@@ -11,9 +11,25 @@ use crate::{Attempt, Feature, InstallPhase};
 /// The most bytes in all keys of a machine. The three usual ones take less than a quarter of this.
 const BYTES_MAX: usize = 4 << 10;
 
+fn unusable() -> Rejection {
+    let problem =
+        format!("send the lines of /etc/ssh/ssh_host_*_key.pub, with at most {BYTES_MAX} bytes");
+    invalid("keys", &problem)
+}
+
+pub(super) fn check_size(keys: &[String]) -> Result<(), Rejection> {
+    match keys.iter().map(String::len).sum::<usize>() {
+        ..=BYTES_MAX => Ok(()),
+        _ => Err(unusable()),
+    }
+}
+
 impl State {
     /// The host keys of the OS that a machine has, or may still have.
     pub fn host_keys(&self, machine: Uuid) -> &[String] {
+        if let Some(boot) = self.running_diskless(machine) {
+            return &boot.report.host_keys;
+        }
         let lifecycle = self.lifecycles.present.get(&machine);
         lifecycle
             .filter(|lifecycle| lifecycle.all_disks().any(|disk| disk.last_os().is_some()))
@@ -31,12 +47,10 @@ impl State {
         if !self.supports(Feature::HostKeys) {
             return refused("host keys are stored only after `muster cluster finalize`");
         }
-        if keys.is_empty() || keys.iter().map(String::len).sum::<usize>() > BYTES_MAX {
-            let problem = format!(
-                "send the lines of /etc/ssh/ssh_host_*_key.pub, with at most {BYTES_MAX} bytes"
-            );
-            return Err(invalid("keys", &problem));
+        if keys.is_empty() {
+            return Err(unusable());
         }
+        check_size(keys)?;
         let has_installed = self.install(machine).is_some_and(|install| {
             install.is(attempt)
                 && matches!(

@@ -23,7 +23,9 @@ pub enum MachineStatus {
     Installing,
     /// Its disk has an OS.
     Installed,
-    /// Its install, erase, release or claim workflow has not succeeded.
+    /// It runs a diskless OS.
+    Diskless,
+    /// Its install, diskless boot, erase, release or claim workflow has not succeeded.
     Failed,
     /// It boots the rescue OS.
     Rescue,
@@ -47,11 +49,12 @@ type Explained = (MachineStatus, String);
 
 impl MachineStatus {
     /// Every status.
-    pub const ALL: [Self; 13] = [
+    pub const ALL: [Self; 14] = [
         Self::Unknown,
         Self::Pending,
         Self::Installing,
         Self::Installed,
+        Self::Diskless,
         Self::Failed,
         Self::Rescue,
         Self::Netboot,
@@ -70,6 +73,7 @@ impl MachineStatus {
             Self::Pending => "pending",
             Self::Installing => "installing",
             Self::Installed => "installed",
+            Self::Diskless => "diskless",
             Self::Failed => "failed",
             Self::Rescue => "rescue",
             Self::Netboot => "netboot",
@@ -107,6 +111,7 @@ impl State {
             .or_else(|| self.active_install(uuid).map(status_of_install))
             .or_else(|| self.status_of_erase(machine))
             .or_else(|| retired.map(|note| (MachineStatus::Retired, reason_of(note))))
+            .or_else(|| self.status_of_diskless(machine))
             .or_else(|| self.status_of_bootenv(machine))
             .unwrap_or_else(|| self.status_of_disks(machine, &lifecycle))
     }
@@ -124,6 +129,25 @@ impl State {
         }
         job.running_script(run)
             .map(|_| (MachineStatus::Erasing, format!("job {}", job.id)))
+    }
+
+    fn status_of_diskless(&self, machine: &Machine) -> Option<Explained> {
+        let boot = self
+            .diskless_boot(machine.uuid)
+            .filter(|_| self.is_diskless(&machine.bootenv))?;
+        Some(match &boot.report.failure {
+            Some(why) => (
+                MachineStatus::Failed,
+                format!("{}: {why}", boot.report.bootenv),
+            ),
+            None if self.is_current_boot(machine, boot) => {
+                (MachineStatus::Diskless, boot.os_title())
+            }
+            None => (
+                MachineStatus::Diskless,
+                format!("{}, until its next boot", boot.os_title()),
+            ),
+        })
     }
 
     /// The bootenv in which a release has left a machine says nothing about it.

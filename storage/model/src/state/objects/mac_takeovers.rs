@@ -43,10 +43,8 @@ impl State {
         let takeover = |mac: &Mac| {
             let former = self
                 .former_owner(*mac)
-                .filter(|former| former.name != new.name && former.uuid != new.uuid)?;
-            self.lifecycle(former.uuid)
-                .all_disks()
-                .find_map(|disk| disk.last_os())?;
+                .filter(|former| former.name != new.name && former.uuid != new.uuid)
+                .filter(|former| self.has_os(former.uuid))?;
             let is_pending = stored.is_some_and(|taker| {
                 self.active_install(taker.uuid).is_some()
                     || self

@@ -10,7 +10,7 @@ use crate::access::{ADMIN, Rights, Target, Verb};
 use crate::command::Rejection;
 use crate::state::table::State;
 use crate::{
-    Job, LOCAL, Machine, MachineClaim, Object, ObjectKind, Param, Params, Profile, Record, Sealed,
+    Job, Machine, MachineClaim, Object, ObjectKind, Param, Params, Profile, Record, Sealed,
 };
 
 /// The name of the profile that applies to all machines.
@@ -120,7 +120,7 @@ impl State {
             .next()
             .and_then(|run| self.job(run.job));
         let is_booted_by_other = job.is_some_and(|(job, _)| !self.claim_steers(job, Some(machine)))
-            && machine.bootenv != LOCAL
+            && !self.is_own_os(&machine.bootenv)
             && self.has_bootenv_by_job(machine);
         (!is_booted_by_other).then_some(claim)
     }

@@ -222,7 +222,7 @@ impl State {
         let Some(known) = self.get::<Machine>(&new.name) else {
             return Vec::new();
         };
-        let boot = match new.bootenv == LOCAL {
+        let boot = match new.bootenv == LOCAL && !self.is_diskless(&known.bootenv) {
             true => Harm::BootDisk,
             false => Harm::BootOther,
         };
@@ -345,11 +345,15 @@ impl State {
     /// The worst that the steps of one machine do to its uses.
     fn risk_of_run(&self, plan: &Plan, run: &Run, by: &Actor) -> Option<Risk> {
         let (job, machine) = (&plan.job, self.machine_with_uuid(run.machine)?);
+        let own_os = match self.is_diskless(&machine.bootenv) {
+            true => &machine.bootenv,
+            false => LOCAL,
+        };
         let mut steps_by_harm = BTreeMap::<Harm, Vec<usize>>::new();
         for (number, step) in job.steps_of(run) {
             let harm = match &step.work {
                 _ if job.destroys(number) => Harm::Erase,
-                Work::Boot(bootenv) if bootenv != LOCAL => Harm::BootOther,
+                Work::Boot(bootenv) if bootenv != own_os => Harm::BootOther,
                 Work::Bios
                 | Work::Firmware(_)
                 | Work::Raid

@@ -7,6 +7,7 @@
 
 mod claims;
 mod commands;
+mod diskless;
 mod disks;
 mod drives;
 mod nodes;
@@ -45,6 +46,7 @@ enum Mutant {
     DeleteForgetsRelease,
     BulkInstallAsksLastRequest,
     ExportBringsPurposes,
+    ReleaseKeepsHostKey,
     Schema7,
     Schema8,
 }
@@ -85,6 +87,9 @@ fn site_of(seed: u64, schema: u16, hands_on: bool) -> World {
         "param",
         json!({"name": "install-storage", "schema": {"format": "storage-layout"}}),
     );
+    if world.state.supports(Feature::Diskless) {
+        world.declare_diskless();
+    }
     world.put(
         "task",
         json!({"name": "purge", "script": "purge {{ job.disks }}", "destroys": true}),
@@ -176,6 +181,9 @@ impl History {
         self.give_agent(machine);
         let tenant = self.some_tenant(machine);
         let anybody = self.chance.of(&[tenant, OPERATOR]);
+        if self.draws_diskless(12) {
+            self.use_diskless(anybody, machine)?;
+        }
         match self.chance.below(108) {
             0..9 => self.claim()?,
             9..15 => self.release(anybody, tenant, machine)?,
@@ -326,4 +334,9 @@ fn the_oracle_finds_a_holder_from_a_backup_who_erases_the_present_tenant() {
 #[test]
 fn the_oracle_finds_an_old_export_that_gives_the_next_tenants_machine_a_purpose() {
     finds(Mutant::ExportBringsPurposes, "an old export marks");
+}
+
+#[test]
+fn the_oracle_finds_a_host_key_that_the_next_tenant_gets() {
+    finds(Mutant::ReleaseKeepsHostKey, "gets the host key of");
 }

@@ -3,6 +3,7 @@
 mod deferred_release;
 mod deleted;
 mod disk;
+pub(super) mod diskless;
 mod former_holders;
 mod handover;
 mod rebuild;

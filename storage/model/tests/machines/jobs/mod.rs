@@ -50,6 +50,7 @@ const LOG: Log = Log {
 const fn process(boot: u128, id: u128) -> AgentProcess {
     AgentProcess {
         environment: Environment::System,
+        is_diskless: false,
         boot: Uuid::from_u128(boot),
         id: Uuid::from_u128(id),
     }
@@ -289,8 +290,13 @@ impl World {
     /// A node serves the script of `ram` to the machine.
     fn serve_ram(&mut self, machine: Uuid) {
         self.pass(60);
+        self.run(self.script_sent(machine, "ram"));
+    }
+
+    /// A node says that it has sent the script of a bootenv that installs nothing.
+    fn script_sent(&self, machine: Uuid, bootenv: &str) -> Command {
         let step = Step::Script {
-            boots: "ram".into(),
+            boots: bootenv.into(),
             revision: self.state.revision(),
             attempt: None,
             why: String::new(),
@@ -300,10 +306,10 @@ impl World {
             at: self.now,
             step,
         }];
-        self.run(Command::Saw {
+        Command::Saw {
             node: NodeId(1),
             seen,
-        });
+        }
     }
 
     /// The machine boots the installer of its order.

@@ -129,7 +129,7 @@ fn of_machine(state: &State, plan: &Plan, machine: &Machine, found: &mut Preflig
 
 /// Follows the machine from system to system, and looks whether each has the agent that its steps need.
 fn of_agents(state: &State, job: &Job, run: &Run, machine: &Machine, found: &mut PreflightErrors) {
-    let mut environment = match machine.bootenv == LOCAL {
+    let mut environment = match state.is_own_os(&machine.bootenv) {
         true => Environment::System,
         false => Environment::Memory,
     };
@@ -138,11 +138,21 @@ fn of_agents(state: &State, job: &Job, run: &Run, machine: &Machine, found: &mut
         .agents_of(machine.uuid)
         .and_then(|it| it.system.as_ref());
     let mut system_lacks = in_system.is_none().then_some(NO_AGENT);
+    let new_system_lacks =
+        (!state.wants_agent(machine)).then(|| Obstacle::Other(NO_NEW_AGENT.to_owned()));
+    let mut is_diskless = state.is_diskless(&machine.bootenv);
     for (number, step) in job.steps_of(run) {
+        if let Work::Install(name) | Work::Boot(name) = &step.work {
+            is_diskless = state.is_diskless(name);
+        }
         match &step.work {
+            // Each boot of a diskless OS is a first one.
+            Work::Boot(_) if is_diskless => {
+                (environment, lacks) = (Environment::System, new_system_lacks.clone())
+            }
+            Work::Reboot if is_diskless => lacks = new_system_lacks.clone().or(lacks),
             Work::Install(_) => {
-                system_lacks =
-                    (!state.wants_agent(machine)).then(|| Obstacle::Other(NO_NEW_AGENT.to_owned()));
+                system_lacks.clone_from(&new_system_lacks);
                 (environment, lacks) = (Environment::System, system_lacks.clone());
                 continue;
             }
@@ -227,7 +237,8 @@ fn of_tasks(state: &State, job: &Job, run: &Run, machine: &Machine, found: &mut 
                 format!("task `{task}` needs param `{name}`; set it, or add --param {name}=VALUE");
             found.add_to(number, why);
         }
-        if task.needs_disks() && run.disks.is_empty() {
+        if task.needs_disks() && run.disks.is_empty() && !state.releases_without_disks(job, machine)
+        {
             found.add_to(number, format!("the serials of its disks are not known; boot it into `discovery` once, or set param `{ERASE_DISKS}`"));
         } else if job.erases_disks(run, number)
             && let Some(why) = state.spared_by_job(job, run, machine)

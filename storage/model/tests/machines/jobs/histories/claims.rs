@@ -7,6 +7,7 @@ use uuid::Uuid;
 use super::oracle::{CLUSTER, Data, Intent, Tenancy, User};
 use super::{History, OPERATOR, TENANTS};
 use crate::machines::jobs::claims::{claim_with, offer, release, release_by_name, withdraw};
+use crate::machines::jobs::lifecycle::diskless::DISKLESS;
 use crate::machines::jobs::lifecycle::rebuild_of;
 
 /// The shortest lifetime of a claim. The warning comes after half of it.
@@ -81,7 +82,12 @@ impl History {
     pub fn claim(&mut self) -> Result<(), String> {
         let tenant = self.chance.of(&TENANTS);
         let count = self.machines_of(tenant).len() as u32 + 1;
-        let bootenv = self.one_in(2).then(|| "deb".to_owned());
+        let os = if self.draws_diskless(3) {
+            DISKLESS
+        } else {
+            "deb"
+        };
+        let bootenv = self.one_in(2).then(|| os.to_owned());
         self.send_repeatable(
             tenant,
             claim_with(tenant, count, |order| order.bootenv = bootenv),
@@ -102,7 +108,8 @@ impl History {
                 .claim_of(machine)
                 .unwrap()
                 .bootenv
-                .is_some();
+                .as_deref()
+                .is_some_and(|bootenv| bootenv != DISKLESS);
             let data = Data::of(tenant, self.world.index);
             let server = self.server(machine);
             if let Some(bar) = server.bars.first() {

@@ -59,4 +59,7 @@ classify! {
     spares: ReserveLogins ResealPassword SawMacs;
 }
 classify! { DiscoveryCommand touches: Found Inventory Judge Ignore Forget Expire ForgetMarks; }
-classify! { LifecycleCommand touches: Maintenance Retirement KeepPruned RestoreDisk PurgeSecrets ResealSecrets ReportHostKeys; }
+classify! {
+    LifecycleCommand
+    touches: Maintenance Retirement KeepPruned RestoreDisk PurgeSecrets ResealSecrets ReportHostKeys ReportDisklessBoot KeepHostKey;
+}

@@ -9,6 +9,7 @@ use muster_model::{
 use serde_json::json;
 use uuid::Uuid;
 
+use super::drives::serial;
 use super::oracle::{CLUSTER, Data, Intent, User};
 use super::{History, INSTALLERS, Mutant, OPERATOR};
 use crate::machines::jobs::{FIRST, REBOOTED, failure};
@@ -230,7 +231,7 @@ impl History {
     }
 
     /// An agent calls. Returns whether it gets a script.
-    fn call(&mut self, machine: Uuid, by: AgentProcess) -> bool {
+    pub fn call(&mut self, machine: Uuid, by: AgentProcess) -> bool {
         loop {
             match self.world.state.errand(machine, &by) {
                 AgentAction::Propose(command) => assert!(self.commit(*command)),
@@ -258,9 +259,10 @@ impl History {
             "release" => {
                 self.erase(machine, "a job")?;
                 let erased = self.world.state.open_run(machine).unwrap().disks.clone();
-                self.server(machine)
-                    .drives
-                    .retain(|serial, _| !erased.contains(serial));
+                let scratch = serial("DATA", self.number_of(machine).unwrap());
+                let server = self.server(machine);
+                server.drives.retain(|serial, _| !erased.contains(serial));
+                server.scratch_of.take_if(|_| erased.contains(&scratch));
             }
             _ => {}
         }

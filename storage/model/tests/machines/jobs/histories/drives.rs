@@ -179,6 +179,13 @@ impl History {
         let is_freed = was_releasing && phase == Some(PoolPhase::Free);
         if was_releasing && !server.is_releasing && self.hands_on {
             server.drives.clear();
+            server.scratch_of = None;
+        }
+        if let Some(user) = server.scratch_of.filter(|_| is_freed) {
+            return Err(format!(
+                "{} is free with what the diskless OS of {user} has written",
+                machine.name
+            ));
         }
         for (serial, Drive { user, os }) in &server.drives {
             if is_freed {

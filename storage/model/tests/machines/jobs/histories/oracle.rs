@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use muster_model::Machine;
 use muster_model::state::MachineUse;
+use muster_model::{Machine, Sealed, Timestamp};
 
 use super::drives::Drives;
 
@@ -42,6 +42,10 @@ pub struct Server {
     /// What the install that was ordered last will write.
     pub coming: Data,
     pub drives: Drives,
+    /// The tenant whose diskless OS has used the second disk, of which the cluster knows nothing.
+    pub scratch_of: Option<User>,
+    /// Each host key that a tenant could read in a diskless OS, with the start of its claim.
+    pub known_host_keys: Vec<(Sealed, Timestamp)>,
     /// Whether the cluster had it in a release after the last step.
     pub is_releasing: bool,
     pub tenancy: Option<Tenancy>,
@@ -73,6 +77,7 @@ impl Server {
     /// The cluster no longer knows what it has stored about the machine.
     pub fn forget(&mut self) {
         self.drives.clear();
+        self.scratch_of = None;
         self.bars.clear();
     }
 
@@ -81,6 +86,10 @@ impl Server {
         self.disk.is_forgotten |= self.disk.version != then.disk.version;
         self.drives
             .retain(|serial, drive| then.drives.get(serial) == Some(drive));
+        self.scratch_of = self
+            .scratch_of
+            .filter(|_| self.scratch_of == then.scratch_of);
+        self.known_host_keys = then.known_host_keys;
         self.is_releasing = then.is_releasing;
         self.bars = then.bars;
         self.deleted = then.deleted;

@@ -1,0 +1,224 @@
+//! Machines whose OS runs from memory (ADR 53). A bootenv says that it is such an OS, and the OS reports each boot.
+
+use uuid::Uuid;
+
+use super::host_keys::check_size;
+use crate::command::Rejection;
+use crate::event::{Action, Subject};
+use crate::state::table::{Context, State};
+use crate::{
+    DISKLESS_HOST_KEY, DisklessBoot, DisklessReport, Feature, InstalledMedium, LOCAL, Lifecycle,
+    Machine, Medium, NodeId, Object, Sealed, Step, Timestamp,
+};
+
+impl State {
+    /// Whether a bootenv is an OS that runs from memory.
+    pub fn is_diskless(&self, bootenv: &str) -> bool {
+        self.bootenv(bootenv).is_some_and(|known| known.diskless)
+    }
+
+    /// Whether a bootenv starts the OS in which a machine does its work, and not a tool such as `rescue`.
+    pub fn is_own_os(&self, bootenv: &str) -> bool {
+        bootenv == LOCAL || self.is_diskless(bootenv)
+    }
+
+    /// The last diskless boot of a machine, also if it has failed.
+    pub fn diskless_boot(&self, machine: Uuid) -> Option<&DisklessBoot> {
+        self.lifecycles.present.get(&machine)?.diskless.as_deref()
+    }
+
+    /// The diskless OS that a machine may still run.
+    pub fn last_diskless_os(&self, machine: Uuid) -> Option<&DisklessBoot> {
+        self.diskless_boot(machine)
+            .filter(|boot| boot.report.failure.is_none())
+    }
+
+    /// The diskless OS that a machine runs. One that is to boot its disk may have done so without asking a node.
+    pub fn running_diskless(&self, machine: Uuid) -> Option<&DisklessBoot> {
+        let boots_disk = self.machine_with_uuid(machine)?.bootenv == LOCAL;
+        self.last_diskless_os(machine).filter(|_| !boots_disk)
+    }
+
+    /// Whether the users of a diskless OS can read the token of a machine's boot, on its kernel's line.
+    pub fn has_public_boot_token(&self, machine: &Machine) -> bool {
+        self.is_diskless(&machine.bootenv)
+            || machine.bootenv == LOCAL && self.last_diskless_os(machine.uuid).is_some()
+    }
+
+    /// Whether a claim has given a machine its diskless bootenv. After a rebuild of some machines, the claim names another.
+    pub fn is_diskless_by_claim(&self, machine: &Machine) -> bool {
+        let claim = self.claim_of(machine.uuid);
+        claim.is_some_and(|claim| claim.bootenv.is_some()) && self.is_diskless(&machine.bootenv)
+    }
+
+    /// Whether a machine runs a diskless OS, or has or may still have one that was installed.
+    pub fn has_os(&self, machine: Uuid) -> bool {
+        let lifecycle = self.lifecycle(machine);
+        lifecycle.all_disks().any(|disk| disk.last_os().is_some())
+            || self.last_diskless_os(machine).is_some()
+    }
+
+    /// Whether a reboot would give a machine the OS of this boot again.
+    pub fn is_current_boot(&self, machine: &Machine, boot: &DisklessBoot) -> bool {
+        let next = self.medium_of(&machine.bootenv, Some(machine));
+        !boot.is_outdated
+            && boot.report.bootenv == machine.bootenv
+            && next.is_none_or(|medium| self.has_image_of(medium, &boot.report))
+    }
+
+    fn has_image_of(&self, medium: &Medium, report: &DisklessReport) -> bool {
+        let mut artifacts = medium.artifacts().filter_map(|path| self.artifact(path));
+        match report.sha256 {
+            Some(sha256) => artifacts.any(|artifact| artifact.sha256 == sha256),
+            None => report.medium.as_ref() == Some(&medium.name),
+        }
+    }
+
+    /// Whether a report would be stored, or why it is refused. One of the same boot or an earlier one is neither.
+    pub fn takes_diskless_report(
+        &self,
+        machine: Uuid,
+        report: &DisklessReport,
+    ) -> Result<bool, Rejection> {
+        self.named_machine(machine)?;
+        check_size(&report.host_keys)?;
+        if !self.is_diskless(&report.bootenv) {
+            return Err(Rejection::Conflict(
+                "`bootenv` must name a bootenv with `diskless: true`".to_owned(),
+            ));
+        }
+        let known = self.diskless_boot(machine);
+        Ok(known.is_none_or(|known| known.report.token_end < report.token_end))
+    }
+
+    pub(super) fn store_diskless_report(
+        &mut self,
+        context: Context<'_>,
+        uuid: Uuid,
+        report: &DisklessReport,
+        node: NodeId,
+    ) -> Result<(), Rejection> {
+        if !self.takes_diskless_report(uuid, report)? {
+            return Ok(());
+        }
+        let medium = report.medium.as_ref().and_then(|name| self.get(name));
+        let boot = DisklessBoot {
+            report: report.clone(),
+            at: context.at,
+            medium: medium
+                .filter(|medium| self.has_image_of(medium, report))
+                .map(InstalledMedium::of),
+            has_static_addresses: self.installs_static_addresses(self.named_machine(uuid)?),
+            is_outdated: false,
+        };
+        self.write_diskless_boot(context, uuid, Some(boot));
+        self.note(context, uuid, Some(node), Step::Reported);
+        if let Some(why) = &report.failure {
+            self.fail_restart(context, uuid, why);
+        } else if self.claim_of(uuid).is_some() {
+            self.change_disks(uuid, Lifecycle::open_to_diskless_os);
+        }
+        Ok(())
+    }
+
+    /// A machine has got the script of this bootenv at the time `at`, so it has restarted.
+    pub(in crate::state) fn end_diskless_boot(
+        &mut self,
+        context: Context<'_>,
+        machine: Uuid,
+        bootenv: &str,
+        at: Timestamp,
+    ) {
+        // A machine also gets `hold` while its bootenv cannot be served, and then comes back by itself.
+        let is_other = !self.is_diskless(bootenv) && bootenv != crate::Settings::hold();
+        if is_other
+            && self
+                .diskless_boot(machine)
+                .is_some_and(|boot| boot.at <= at)
+        {
+            self.write_diskless_boot(context, machine, None);
+        }
+    }
+
+    /// Gives a claimed machine a diskless bootenv. Its holder waits for the next boot.
+    pub(in crate::state) fn order_diskless(
+        &mut self,
+        context: Context<'_>,
+        uuid: Uuid,
+        bootenv: &str,
+    ) -> Result<(), Rejection> {
+        let machine = self.named_machine(uuid)?;
+        self.check_in_no_job(machine)?;
+        self.check_unlocked(machine)?;
+        self.check_not_being_serviced(uuid)?;
+        self.check_install_goes_on(machine, bootenv)?;
+        self.check_user_data_stays_secret(machine, bootenv)?;
+        self.set_bootenv(context, uuid, bootenv);
+        if let Some(boot) = self.diskless_boot(uuid).cloned() {
+            let outdated = DisklessBoot {
+                is_outdated: true,
+                ..boot
+            };
+            self.write_diskless_boot(context, uuid, Some(outdated));
+        }
+        Ok(())
+    }
+
+    /// Whether a node has to make the host key of a diskless machine, because the pack wants one and no param has it.
+    pub fn lacks_host_key(&self, machine: &Machine) -> bool {
+        self.is_diskless(&machine.bootenv)
+            && self.is_secure(DISKLESS_HOST_KEY)
+            && !self.is_own_param(DISKLESS_HOST_KEY)
+            && !self.params(Some(machine)).contains_key(DISKLESS_HOST_KEY)
+    }
+
+    /// Of two nodes that make a key at once, the first wins. A lock does not count: the machine could not boot otherwise.
+    pub(super) fn store_host_key(
+        &mut self,
+        context: Context<'_>,
+        name: &str,
+        key: &Sealed,
+    ) -> Result<(), Rejection> {
+        let mut keyring = self
+            .cluster()
+            .into_iter()
+            .flat_map(|cluster| &cluster.keyring);
+        if keyring.any(|newer| newer.id > key.key) {
+            let why = "the key was encrypted before a rotation; try again";
+            return Err(Rejection::Conflict(why.to_owned()));
+        }
+        let machine = self.get::<Machine>(name);
+        if let Some(mut machine) = machine.filter(|known| self.lacks_host_key(known)).cloned() {
+            machine
+                .sealed
+                .insert(DISKLESS_HOST_KEY.to_owned(), key.clone());
+            self.write_object(context, Object::Machine(machine));
+        }
+        Ok(())
+    }
+
+    /// Whoever has had a machine knows its host key, so it gets a new one when it changes hands.
+    pub(in crate::state) fn delete_host_key(&mut self, context: Context<'_>, uuid: Uuid) {
+        if !self.supports(Feature::Diskless) || self.is_own_param(DISKLESS_HOST_KEY) {
+            return;
+        }
+        let has_key = |known: &&Machine| known.sealed.contains_key(DISKLESS_HOST_KEY);
+        if let Some(mut machine) = self.machine_with_uuid(uuid).filter(has_key).cloned() {
+            machine.sealed.remove(DISKLESS_HOST_KEY);
+            self.write_object(context, Object::Machine(machine));
+        }
+    }
+
+    fn write_diskless_boot(
+        &mut self,
+        context: Context<'_>,
+        machine: Uuid,
+        boot: Option<DisklessBoot>,
+    ) {
+        let mut lifecycle = self.lifecycle(machine).into_owned();
+        lifecycle.diskless = boot.map(Box::new);
+        let subject = Subject::Lifecycle(Box::new(lifecycle.clone()));
+        self.changed(context, Action::Updated, subject);
+        self.put_lifecycle(lifecycle);
+    }
+}

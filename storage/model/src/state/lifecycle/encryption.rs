@@ -1,0 +1,87 @@
+//! Whether somebody has to type a passphrase when a machine boots its disks.
+
+use serde_json::Value;
+
+use crate::state::Kept;
+use crate::state::table::State;
+use crate::{DiskUnlock, Job, LOCAL, Machine, PowerAction, Run, Work};
+
+const INSTALL_PASSPHRASE: &str = "install-passphrase";
+
+/// The param that binds encrypted volumes to Tang servers or a TPM.
+pub(in crate::state) const INSTALL_UNLOCK: &str = "install-unlock";
+
+/// Whether a value of [`INSTALL_UNLOCK`] asks for a binding.
+pub(in crate::state) fn binds(unlock: &Value) -> bool {
+    unlock["tpm"] == true || unlock["tang"].as_array().is_some_and(|all| !all.is_empty())
+}
+
+impl State {
+    /// How an OS unlocks its disks if this bootenv installs it now. None if it encrypts nothing, as far as nodes can tell.
+    pub(super) fn unlock_after_install(
+        &self,
+        machine: &Machine,
+        bootenv: &str,
+    ) -> Option<DiskUnlock> {
+        self.bootenv(bootenv)
+            .filter(|known| self.has_built_in_checks(known))?;
+        let params = self.params(Some(machine));
+        let has_passphrase = match params.get(self.install_param(INSTALL_PASSPHRASE))?.value {
+            Kept::Plain(value) => value != "",
+            Kept::Sealed(sealed) => !sealed.is_empty_text(),
+        };
+        let param = |name: &str| self.plain_param(Some(machine), name);
+        let plan = self
+            .storage_plan(Some(machine), param, None)
+            .and_then(Result::ok);
+        let encrypts = plan.is_none_or(|plan| {
+            let mut partitions = plan.groups.iter().flat_map(|group| &group.partitions);
+            partitions.any(|partition| partition.may_encrypt)
+        });
+        let name = self.install_param(INSTALL_UNLOCK);
+        let is_bound = self.param(name).is_some() && param(name).is_some_and(binds);
+        (has_passphrase && encrypts).then_some(match is_bound {
+            true => DiskUnlock::Automatic,
+            false => DiskUnlock::Passphrase,
+        })
+    }
+
+    /// Of an OS from before schema 9, only the present params tell. It had no binding.
+    fn os_needs_passphrase(&self, machine: &Machine) -> bool {
+        let disk = self.disk_summary(machine.uuid);
+        match (disk.os(), &disk.medium) {
+            (None, _) => false,
+            (Some(_), Some(_)) => disk.unlock == Some(DiskUnlock::Passphrase),
+            (Some(bootenv), None) => self.unlock_after_install(machine, bootenv).is_some(),
+        }
+    }
+
+    /// Whether a step of a machine may start an OS that waits for its passphrase.
+    pub fn restarts_into_passphrase(&self, job: &Job, run: &Run) -> bool {
+        let Some(machine) = self.machine_with_uuid(run.machine) else {
+            return false;
+        };
+        let (mut boots_disk, mut asks) =
+            (machine.bootenv == LOCAL, self.os_needs_passphrase(machine));
+        job.steps_of(run).any(|(number, step)| {
+            let restarts = match &step.work {
+                Work::Install(bootenv) => {
+                    let unlock = self.unlock_after_install(machine, bootenv);
+                    (boots_disk, asks) = (true, unlock == Some(DiskUnlock::Passphrase));
+                    true
+                }
+                Work::Boot(bootenv) => {
+                    boots_disk = bootenv == LOCAL;
+                    true
+                }
+                Work::Task(_) => {
+                    step.delegate.is_none() && job.task(number).is_some_and(|task| task.reboots)
+                }
+                Work::Power(action) => !matches!(action, PowerAction::Off | PowerAction::Shutdown),
+                Work::Reboot | Work::Bios | Work::Firmware(_) | Work::Raid => true,
+                Work::Approve(_) | Work::BmcPassword => false,
+            };
+            restarts && boots_disk && asks
+        })
+    }
+}
