@@ -3,7 +3,7 @@
 
 # with_reason ADVICE COMMAND…: refuses the image with the last words of a command, if that fails.
 with_reason() {
-    "${@:2}" 2>"$work/errors" || refuse "$source_name $1: $(tail -n 1 "$work/errors" | sed 's/^time=.* msg=//')"
+    "${@:2}" 2>"$work/errors" || refuse "$source_name $1: $(tail -n 1 "$work/errors" | sed 's/^time=.* msg=//')${hint:+$'\n'$hint}"
 }
 
 # inspect_image REFERENCE ARGUMENT…
@@ -23,7 +23,13 @@ pack_root() {
 
 # flatten_image REFERENCE: sets $archive to the files of an image, and notes its digests in $work/image-facts.
 flatten_image() {
-    local reference=$1 digest
+    local reference=$1 digest hint="An archive must have exactly one image. For another architecture than $debian_arch, add --arch."
+    if [[ $reference = docker://* ]]; then
+        hint="A private registry needs \`sudo skopeo login REGISTRY\`, one without TLS an entry in /etc/containers/registries.conf,"
+        hint+=" and another architecture than $debian_arch needs --arch."
+        # skopeo takes no tag beside a digest.
+        reference=$(sed -E 's,:[^:/@]+@,@,' <<<"$reference")
+    fi
     need skopeo:skopeo umoci:umoci zstd:zstd
     need_root
     echo "reading $source_name"
@@ -36,6 +42,7 @@ flatten_image() {
     inspect_image "$reference" --raw --config >"$work/config"
     printf 'image_digest: %s\nimage_id: sha256:%s\n' "$digest" "$(sha256sum <"$work/config" | cut -d ' ' -f 1)" >"$work/image-facts"
 
+    hint=
     # umoci reads no layers with zstd.
     with_reason "cannot be copied" skopeo --override-os linux --override-arch "$debian_arch" --tmpdir "$work" copy --quiet --retry-times 3 \
         --remove-signatures --dest-compress --dest-compress-format gzip --dest-compress-level 1 "$reference" "oci:$work/layout:image"
@@ -52,6 +59,11 @@ flatten_archive() {
         none) ln -s "$archive" "$work/image.tar" ;;
         *) "$2" --decompress <"$archive" >"$work/image.tar" ;;
     esac
+    # The tag says more than the name of the file.
+    if [ "$1" = docker-archive ]; then
+        tar --extract --to-stdout --wildcards --file "$work/image.tar" '*manifest.json' |
+            sed -En 's,.*"RepoTags": *\["([A-Za-z0-9._:/-]+)".*,\1,p' >"$work/image-name"
+    fi
     flatten_image "$1:$work/image.tar"
 }
 

@@ -26,11 +26,21 @@ root=$work/root files=$work/files
 
 refuse() { echo "$NAME $*" >&2; exit 2; }
 
-# The times are fixed, so that the same archive gives the same medium.
+plain_archive() { if [ "$compression" = none ]; then cat; else "$compression" --decompress; fi <"$archive"; }
+
+# No time in the squashfs is later than this one, so the same archive gives the same medium.
+newest_time() {
+    plain_archive | tar --list --verbose --full-time --utc --numeric-owner --ignore-zeros | grep -oE ' [0-9]{4}-[0-9-]{5} [0-9:]{8}' |
+        sort | tail -n 1 | date --utc --file - +%s
+}
+
+# make_squashfs COMPRESSOR OPTION…: mksquashfs skips the top folder of an archive, and says so.
 make_squashfs() {
     rm -f "$dir/root.squashfs"
-    if [ "$compression" = none ]; then cat; else "$compression" --decompress; fi <"$archive" |
-        { mksquashfs - "$dir/root.squashfs" -tar -quiet -no-progress -mkfs-time 0 -root-time 0 -root-mode 755 -root-uid 0 -root-gid 0 -comp "$@" && cat >/dev/null; }
+    plain_archive | {
+        SOURCE_DATE_EPOCH=$newest mksquashfs - "$dir/root.squashfs" -tar -quiet -no-progress -root-mode 755 -root-uid 0 -root-gid 0 -comp "$@" &&
+            cat >/dev/null
+    } 2>&1 | sed '/^Empty tar filename/d' >&2
 }
 
 # own_file PATH…: prints the first of these files of the archive. A link that leads out of it, to this host, does not count.
@@ -52,7 +62,7 @@ take_modules() {
     mkdir -p "$modules/kernel"
     (cd "$(dirname "$found")" && find . -type f \( -name '*.ko' -o -name '*.ko.*' -o -name 'modules.builtin*' -o -name modules.order \) \
         -not -path './kernel/sound/*' -not -path './kernel/drivers/gpu/*' -not -path './kernel/drivers/media/*' -print0 |
-        xargs -0 cp --parents --link -t "$modules")
+        xargs -0r cp --parents --link -t "$modules")
     find "$modules" -name '*.ko.xz' -print0 | xargs -0r -P "$(nproc)" -n 200 xz --decompress --force
     find "$modules" -name '*.ko.gz' -print0 | xargs -0r -P "$(nproc)" -n 200 gzip --decompress --force
     find "$modules" -name '*.ko.zst' -print0 | xargs -0r -P "$(nproc)" -n 200 zstd --decompress --quiet --force --rm
@@ -154,6 +164,7 @@ INIT
 }
 
 echo "compressing the files of $NAME"
+newest=$(newest_time)
 make_squashfs zstd -Xcompression-level 6
 unsquashfs -quiet -no-progress -no-xattrs -dest "$files" "$dir/root.squashfs" boot {usr/,}lib/{"modules/$version",firmware} >/dev/null
 if ! config=$(own_file "boot/config-$version" {usr/,}"lib/modules/$version/config") || ! grep -qx CONFIG_SQUASHFS_ZSTD=y "$config"; then

@@ -101,6 +101,7 @@ take_archive() {
 own_version() {
     local name digest=
     name=$(basename "$disk$archive" | tr -d '\n')
+    [ ! -s "$work/image-name" ] || name=$(basename "$(head -n 1 "$work/image-name")")
     [ -z "$archive" ] || digest=$(fact image_digest | cut -d : -f 2)
     [ "$recipe" != diskless ] || digest=${digest:-$(fact root_sha256)}
     [ -z "$digest" ] || name=${name%%@sha256:*}@${digest:0:12}

@@ -280,8 +280,23 @@ fn cause_of_boot(state: &State, machine: &Machine, now: Timestamp) -> Option<Cau
         matches!(&fact.step, Step::Script { boots, .. } if *boots == machine.bootenv)
             && now.secs_since(fact.until.unwrap_or(fact.at)) < BOOT_SECS
     });
-    (has_just_booted && starts_agent(state, &machine.bootenv) && admits(Admission::Boot))
-        .then_some(Cause::Booting)
+    let needs_token = match state.is_diskless(&machine.bootenv) {
+        true => awaits_report(state, machine),
+        false => starts_agent(state, &machine.bootenv) && admits(Admission::Boot),
+    };
+    (has_just_booted && needs_token).then_some(Cause::Booting)
+}
+
+/// Whether a diskless machine has got a boot script since its last report.
+fn awaits_report(state: &State, machine: &Machine) -> bool {
+    let reported = state.diskless_boot(machine.uuid).map(|boot| boot.at);
+    let mut facts = state
+        .timeline(machine.uuid)
+        .into_iter()
+        .flat_map(|timeline| &timeline.facts);
+    facts.any(|fact| {
+        matches!(fact.step, Step::Script { .. }) && fact.until.or(Some(fact.at)) > reported
+    })
 }
 
 /// An agent in memory counts only while it calls. At its next boot, it is given the CA of that time.

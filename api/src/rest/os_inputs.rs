@@ -12,6 +12,7 @@ use muster_site::param_schemas::Declared;
 use muster_site::prepare::misspelt_params;
 use muster_storage::access::Rights;
 use muster_storage::model::{HIDDEN, MachineClaim, Sealed};
+use muster_storage::state::INSTALL_MEDIUM;
 use muster_types::query::Force;
 use muster_types::values::json_len;
 use muster_types::{Code, Problem};
@@ -187,6 +188,16 @@ pub async fn try_install(
     values: &Values,
     force: Force,
 ) -> Result<Vec<String>, Problem> {
+    // The trial takes the medium that the present claim names.
+    let named = values
+        .get(INSTALL_MEDIUM)
+        .and_then(Value::as_str)
+        .filter(|_| !force.force);
+    if let Some(problem) =
+        named.and_then(|name| app.cluster.read(|state| state.unknown_medium(name)))
+    {
+        return Err(Problem::new(Code::Unrenderable, problem));
+    }
     let mut warnings = Vec::new();
     for &machine in machines.iter().take(TRIED_MAX) {
         let report = trial::before_install_with(

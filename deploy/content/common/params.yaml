@@ -123,7 +123,8 @@ kind: param
 name: install-unlock
 description: >-
   Lets an encrypted machine boot without a person. Clevis binds its volumes to Tang servers, of which one must answer, to its
-  TPM, or to both. Only the RHEL family and root archives take it. An empty map turns it off.
+  TPM, or to both. A URL begins with http://. Only the RHEL family and root archives take it.
+  An empty map turns it off.
 schema:
   type: object
   additionalProperties: false
@@ -136,7 +137,7 @@ schema:
         additionalProperties: false
         required: [url, thumbprint]
         properties:
-          url: {type: string, pattern: '^http://[\[\]A-Za-z0-9.:_/-]+$'}
+          url: {type: string, pattern: '^http://(\[[0-9A-Fa-f:.]+\]|[A-Za-z0-9][A-Za-z0-9._-]*)(:[0-9]{1,5})?(/[A-Za-z0-9._/-]*)?$'}
           thumbprint: {type: string, pattern: '^[A-Za-z0-9_-]{27}([A-Za-z0-9_-]{16})?$'}
     tpm: {type: boolean}
   examples:

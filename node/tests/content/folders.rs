@@ -86,9 +86,10 @@ impl System {
         self.family().into_iter().flat_map(|it| &it.declares)
     }
 
-    /// What is in `tests/` of the system and its family.
+    /// What is in `tests/` of the system and its family. Those of another system are for that one alone.
     pub fn tests(self) -> impl Iterator<Item = PathBuf> {
-        let family = self.family().into_iter();
+        let is_shared = move |it: &&Content| it.name == self.name || it.bootenvs.is_empty();
+        let family = self.family().into_iter().filter(is_shared);
         family.flat_map(|it| entries(&folder(&it.name).join("tests")))
     }
 

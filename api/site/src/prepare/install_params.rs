@@ -6,7 +6,8 @@
 use muster_input::params::netplan;
 use muster_input::params::ssh_keys::{self, KeyError};
 use muster_storage::State;
-use muster_storage::model::{HIDDEN, Object, ObjectKind};
+use muster_storage::model::{Bootenv, HIDDEN, Object, ObjectKind};
+use muster_storage::state::INSTALL_MEDIUM;
 use muster_types::nearest::nearest;
 use serde_json::Value;
 
@@ -93,7 +94,19 @@ pub fn warnings(state: &State, object: &Object) -> Vec<String> {
                 .map(move |it| format!("{field}: {it}")),
         )
     });
-    told.flatten().collect()
+    told.flatten()
+        .chain(missing_diskless_medium(state, object))
+        .collect()
+}
+
+/// Installs check their medium when they are requested. Nothing does that before a diskless machine restarts.
+fn missing_diskless_medium(state: &State, object: &Object) -> Option<String> {
+    let (_, name) = value_of(object, INSTALL_MEDIUM)?;
+    let problem = state.unknown_medium(name.as_str()?)?;
+    let has_diskless = state.all::<Bootenv>().any(|bootenv| bootenv.diskless);
+    has_diskless.then(|| {
+        format!("{problem}. Until you add it, diskless machines with this param cannot boot")
+    })
 }
 
 fn unknown_zone(name: &str) -> Option<String> {

@@ -3,8 +3,9 @@
 use anyhow::{Context, Result, ensure};
 use muster_chaos::lab::cluster::Cluster;
 use muster_chaos::lab::controllers::Controllers;
+use muster_chaos::lab::install_site::PACE;
 use muster_chaos::lab::node::Answer;
-use muster_chaos::lab::{Host, content, run, wait_until};
+use muster_chaos::lab::{Host, content, poll_every, run, wait_until};
 use serde_json::Value;
 
 use super::{fails_with, has_done, import_mock_medium, machines, with_controllers};
@@ -239,6 +240,18 @@ fn a_user_of_the_os_gets_no_secret_with_the_token_of_the_kernels_line() -> Resul
         // Until it restarts, its users still have the token.
         server.muster("machines boot p0 --bootenv local")?.ok()?;
         ensure!(ask(&[&format!("{secure}/params.json")]).is_err());
+
+        server.muster("machines boot p0 --bootenv diskless")?.ok()?;
+        server.kernel_line()?;
+        // A node stores the steps of a boot a moment later.
+        poll_every(PACE, "a warning about the boot", BOOT, || {
+            let rotation = server.muster("cluster rotate-keys -o table")?;
+            ensure!(
+                (rotation.stdout.clone() + &rotation.stderr).contains("`p0`: it is booting"),
+                "{rotation:?}"
+            );
+            Ok(Some(()))
+        })?;
         Ok(())
     })
 }
@@ -260,6 +273,18 @@ fn a_claim_waits_for_the_boot() -> Result<()> {
             "{claim}"
         );
         ensure!(server.row()?.contains("compute:first"));
+
+        let typo =
+            server.muster("machines rebuild --holder train --param install-medium=frist --yes")?;
+        fails_with(&typo, "`frist`, which does not exist")?;
+        let warned = server
+            .muster("params set install-medium frist")?
+            .ok()?
+            .stderr;
+        ensure!(
+            warned.contains("diskless machines with this param cannot boot"),
+            "{warned}"
+        );
         Ok(())
     })
 }

@@ -53,7 +53,7 @@ muster_bind_device() (
 muster_bind_volumes() (
     unset http_proxy HTTP_PROXY all_proxy ALL_PROXY
     resolver=$1/etc/resolv.conf
-    [ ! -e "$resolver" ] && [ ! -L "$resolver" ] || mv "$resolver" "$resolver.own"
+    if [ -e "$resolver" ] || [ -L "$resolver" ]; then mv "$resolver" "$resolver.own"; fi
     cat /etc/resolv.conf >"$resolver" || true
     touch "$1/etc/crypttab"
     [ "$(muster_luks_devices "$1" | wc -l)" = "$(grep -c '^[^# ]' "$1/etc/crypttab")" ] ||
@@ -63,7 +63,7 @@ muster_bind_volumes() (
             muster_unlock_fault "The binding of $device by Clevis does not work; check the param install-unlock, and the console of the installer."
     done
     rm "$resolver"
-    [ ! -e "$resolver.own" ] && [ ! -L "$resolver.own" ] || mv "$resolver.own" "$resolver"
+    if [ -e "$resolver.own" ] || [ -L "$resolver.own" ]; then mv "$resolver.own" "$resolver"; fi
 )
 
 # Prints the network with which this installer has reached the Tang servers, as arguments of dracut.cmdline(7).

@@ -52,7 +52,7 @@ keep_identity() {
 
 # The kernel's line has the network of this initrd, which must not become that of the OS.
 forget_network() {
-    ln -sf /dev/null $units/systemd-network-generator.service
+    ln -sf /dev/null "$units/systemd-network-generator.service"
     renamed=$(arguments ifname | cut -d : -f 1 | xargs)
     mkdir -p /target/etc/systemd/network
     [ -z "$renamed" ] || printf '%s\n' '[Match]' "OriginalName=$renamed" '[Link]' 'NamePolicy=kernel database onboard slot path' \

@@ -58,7 +58,7 @@ END
     [ "$(sed 's/^2: sss //' "$root/files/slots" | jq -r '.pins.sss.pins.tang[0].url')" = http://192.0.2.7:7500 ]
     has_lines "$root/mnt/sysroot/etc/dracut.conf.d/muster-unlock.conf" \
         'kernel_cmdline+=" rd.neednet=1 ifname=nic0:52:54:00:00:00:01 vlan=vlan20:nic0 ip=vlan20:dhcp "'
-    has_lines "$root/grubby" --args=rd.luks.uuid=1234
+    grep -qx -- --args=rd.luks.uuid=1234 "$root/grubby"
 
     rm "$root/reports"
     echo '1: sss {}' >"$root/files/slots"

@@ -91,7 +91,16 @@ pub async fn run(context: &Context, options: RebuildOptions) -> Result<(), Error
         plan::tell(&claim.plan);
     }
     if !options.power && !mode.dry_run {
-        eprintln!("muster: the machines are installed when they next boot from the network");
+        let is_diskless = claim
+            .machines
+            .iter()
+            .any(|machine| machine.awaits_boot.is_some());
+        let result = if is_diskless {
+            "get their new OS"
+        } else {
+            "are installed"
+        };
+        eprintln!("muster: the machines {result} when they next boot from the network");
     }
     if options.wait && !mode.dry_run {
         return options.timeout.limit(wait(context, &claim), GOES_ON).await;

@@ -205,7 +205,13 @@ fn root_source(given: &Path) -> Result<PathBuf, Error> {
         .to_str()
         .and_then(|text| text.strip_prefix("docker://"))
     else {
-        return own_file("--root", given);
+        return match given.exists() || !given.to_string_lossy().contains(':') {
+            true => own_file("--root", given),
+            false => Err(Error::Usage(format!(
+                "--root {}: there is no such file; give the path of an archive, or docker://REGISTRY/NAME:TAG",
+                given.display()
+            ))),
+        };
     };
     let problem = match reference.split_once('/') {
         Some((host, _)) if host.contains('@') => {

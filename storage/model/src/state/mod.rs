@@ -26,7 +26,7 @@ mod uses;
 
 pub use audit::journal::TAIL_OCTETS_MAX;
 pub use boot::install_checks::InstallFindings;
-pub use boot::media::no_medium;
+pub use boot::media::{INSTALL_MEDIUM, no_medium};
 pub use boot::plan::{BootClient, BootPlan, BootTarget};
 pub use boot::signed::{SignedLoader, UsualLoader};
 pub use boot::subnet::BootSubnet;

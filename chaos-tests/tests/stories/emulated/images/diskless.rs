@@ -42,11 +42,12 @@ mod long {
     }
 
     fn field(site: &Site, machine: &str, name: &str) -> Result<Value> {
+        let condition = format!("name={machine}");
         let found: Value = site
             .cluster
-            .cli(&["machines", "get", machine, "--fields", name])?
+            .cli(&["machines", "list", "--where", &condition, "--fields", name])?
             .json()?;
-        Ok(found[name].clone())
+        Ok(found[0][name].clone())
     }
 
     fn wait_for_status(site: &Site, name: &str, machine: &Machine, status: &str) -> Result<()> {

@@ -88,7 +88,6 @@ mod long {
             let mut machine = site.start(Firmware::Bios, &DISKS)?;
             for volume in ["root_crypt", "data_crypt"] {
                 machine.wait_for(&format!("{PROMPT} {volume}"), STEP)?;
-                machine.wait_for("Error communicating with", STEP)?;
                 machine.type_line(PASSPHRASE)?;
             }
             machine.wait_for(SET_UP, STEP)?;

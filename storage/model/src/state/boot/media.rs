@@ -11,7 +11,7 @@ use crate::{
 };
 
 /// The param that chooses among several media of a system.
-const INSTALL_MEDIUM: &str = "install-medium";
+pub const INSTALL_MEDIUM: &str = "install-medium";
 
 const HOW_TO_ADD: &str = ", which fetches it or says how to import it";
 
@@ -41,24 +41,28 @@ impl State {
         let named = self
             .plain_param(machine, INSTALL_MEDIUM)
             .and_then(Value::as_str);
-        // A medium of another system is no mistake: the machine may boot the rescue system now.
-        let boots = |name| {
-            self.get::<Medium>(name)
-                .is_some_and(|it| it.system.is_some())
-        };
-        if let Some(name) = named.filter(|name| !boots(*name)) {
-            return Err(format!(
-                "param `{INSTALL_MEDIUM}` names medium `{name}`, which does not exist or has no system; see `muster media list`"
-            ));
-        }
+        named
+            .and_then(|name| self.unknown_medium(name))
+            .map_or(Ok(()), Err)?;
         let running = machine.and_then(|it| self.running_medium(it));
+        // Otherwise a new medium could become the OS of diskless machines unasked.
+        let last_boot = machine.and_then(|it| self.last_diskless_os(it.uuid));
+        let booted = last_boot
+            .filter(|boot| !boot.is_outdated)
+            .and_then(|boot| boot.report.medium.as_deref());
         let fitting = self
             .media_of(system)
             .filter(|it| arch.is_none_or(|arch| arch == it.arch));
         let medium = fitting.min_by_key(|it| {
             let name = Some(it.name.as_str());
             let is_default = it.name == Medium::default_name(system, it.arch);
-            (name != running, name != named, it.arch, !is_default)
+            (
+                name != running,
+                name != named,
+                name != booted,
+                it.arch,
+                !is_default,
+            )
         });
         let medium = medium.ok_or_else(|| self.no_medium(system, arch))?;
         match medium.problems(self).first() {
@@ -68,6 +72,15 @@ impl State {
             )),
             None => Ok(medium),
         }
+    }
+
+    /// Why no machine boots with this value of [`INSTALL_MEDIUM`]. A medium of another system is no mistake, because a
+    /// machine also boots others, such as the rescue system.
+    pub fn unknown_medium(&self, name: &str) -> Option<String> {
+        let medium = self.get::<Medium>(name);
+        medium.is_none_or(|it| it.system.is_none()).then(|| {
+            format!("param `{INSTALL_MEDIUM}` names medium `{name}`, which does not exist or has no system; see `muster media list`")
+        })
     }
 
     /// The medium from which a machine, or an unknown one, boots this bootenv, if there is one.

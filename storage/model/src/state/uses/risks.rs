@@ -306,6 +306,9 @@ impl State {
                     .filter(|pooled| is_sooner && pooled.pool == *pool);
                 (held.map(|pooled| pooled.machine).collect(), Harm::Expire)
             }
+            ClaimCommand::Rebuild(order) if self.is_diskless(&order.bootenv) => {
+                (order.machines.clone(), Harm::BootOther)
+            }
             ClaimCommand::Rebuild(order) => (order.machines.clone(), Harm::Erase),
             ClaimCommand::Transfer { holder, .. } => {
                 let held = self.held_by(holder).map(|pooled| pooled.machine);

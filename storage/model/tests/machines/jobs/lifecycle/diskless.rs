@@ -244,6 +244,18 @@ fn a_medium_stays_while_a_machine_runs_it_or_is_to_boot_it() {
 }
 
 #[test]
+fn a_new_medium_changes_no_machine_until_it_is_chosen() {
+    let mut world = running();
+    world.put_medium("os", 2);
+    assert_eq!(world.status("m1"), "diskless: v1 compute@1");
+    world.choose_medium("os");
+    assert_eq!(
+        world.status("m1"),
+        "diskless: v1 compute@1, until its next boot"
+    );
+}
+
+#[test]
 fn a_cancelled_install_leaves_the_machine_diskless() {
     let mut world = running();
     world.order_and_cancel_install("m1");
