@@ -85,6 +85,7 @@ mod long {
             )?;
 
             drop(tang);
+            ensure!(curl(&site.operator, &[&format!("{TANG}/adv")]).is_err());
             let mut machine = site.start(Firmware::Bios, &DISKS)?;
             for volume in ["root_crypt", "data_crypt"] {
                 machine.wait_for(&format!("{PROMPT} {volume}"), STEP)?;
