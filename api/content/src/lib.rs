@@ -139,7 +139,7 @@ mod tests {
         for mut content in Catalog::built_in().unwrap().iter().cloned() {
             content.fit_schema_8();
             let schema = match content.name.as_str() {
-                "take-over" => 9,
+                "diskless" | "take-over" => 9,
                 "kubernetes" | "pools" | "proxmox-ve" | "talos" => 8,
                 _ => 5,
             };
