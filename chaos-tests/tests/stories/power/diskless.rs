@@ -104,7 +104,8 @@ impl Server<'_> {
                 Ok((is_on || command.is_finished()).then_some(()))
             })?;
             let booted = self.boot();
-            Ok((command.join().expect("no panic")?, booted))
+            let answer = command.join().ok().context("the command has panicked")?;
+            Ok((answer?, booted))
         })
     }
 
