@@ -81,6 +81,13 @@ words! {
     }
 }
 
+words! {
+    /// How an OS opens its encrypted volumes at a boot.
+    pub enum DiskUnlock from muster_model::DiskUnlock {
+        Passphrase = "passphrase", Automatic = "automatic",
+    }
+}
+
 queries! {
     /// The selector of an action.
     pub struct SkippedQuery {
@@ -110,6 +117,8 @@ answers! {
         pub medium?: Option<String> = "image",
         /// The version that the medium had then.
         pub medium_version?: Option<String> = "12.9",
+        /// How its OS opens its encrypted volumes, if it is known to have any.
+        pub unlock?: Option<DiskUnlock>,
         /// Since when.
         pub since: Option<Time>,
     }

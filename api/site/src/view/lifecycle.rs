@@ -38,6 +38,7 @@ pub fn lifecycle_field(state: &State, machine: &Machine, name: &str) -> Option<V
                 medium_version: medium.as_ref().and_then(|medium| medium.version.clone()),
                 medium: medium.map(|medium| medium.name),
                 contents: api::SingleDiskContents::from(disk.contents).as_str().into(),
+                unlock: disk.unlock.map(Into::into),
                 bootenv: disk.bootenv,
                 since: disk.since.map(Into::into),
             })

@@ -3,7 +3,9 @@
 use futures::{StreamExt as _, TryStreamExt as _};
 use muster_model::Hardware;
 use muster_types::health::{MachineFirmware, MachineHealth};
-use muster_types::lifecycle::{DiskContents, DiskState, SingleDisk, SingleDiskContents};
+use muster_types::lifecycle::{
+    DiskContents, DiskState, DiskUnlock, SingleDisk, SingleDiskContents,
+};
 use muster_types::machines::BootStep;
 use muster_types::power::Power;
 use muster_types::values::to_json;
@@ -141,6 +143,7 @@ impl Description {
                     .unwrap_or_default(),
             ),
             ("OS", disk.map(os).unwrap_or_default()),
+            ("Encrypted", disk.map_or("", encryption).to_owned()),
             (
                 "Disks",
                 Vec::from_iter(self.disks.iter().map(single_disk)).join("; "),
@@ -248,6 +251,14 @@ fn os(disk: &DiskState) -> String {
         DiskContents::Erased => format!("none, erased {when}"),
         DiskContents::PartlyWritten => "its disk may be partly written".to_owned(),
         _ => "unknown".to_owned(),
+    }
+}
+
+fn encryption(disk: &DiskState) -> &'static str {
+    match disk.unlock {
+        Some(DiskUnlock::Passphrase) => "yes; somebody has to type the passphrase at each boot",
+        Some(DiskUnlock::Automatic) => "yes; it unlocks by Tang or its TPM",
+        _ => "",
     }
 }
 

@@ -205,3 +205,31 @@ fn the_user_data_for_a_final_file_reaches_no_other_os() {
     }
     desk.done(&format!("machines install web1 {FLAGS}"));
 }
+
+#[test]
+fn an_encrypted_machine_shows_whether_its_boot_needs_a_person() {
+    let rack = Rack::new();
+    let desk = &rack.desk;
+    desk.done("content install image");
+    Operator::of(&rack.site.dir).apply(
+        "
+- {kind: medium, name: own, system: own, files: {k: kernel}, boot: {kernel: k}, facts: {root: zstd, root_sha256: '0',
+   root_bytes: '7', family: debian, kernel: '6.1.0', sizes: /usr=1, tools: bios uefi cryptsetup lvm2 clevis clevis-tpm2}}
+- {kind: bootenv, name: own, system: own, installs: true, takes_layout: true, checks: image/checks,
+   kernel_args: 'url={{ machine.url }} token={{ machine.token }}'}",
+    );
+    desk.done(
+        "params set admin-password-hash $5$example$rootrootrootrootrootrootrootrootrootrootroo",
+    );
+    desk.done("params set install-passphrase seven-green-herons");
+    fs::write(desk.path("unlock.yaml"), "tpm: true").unwrap();
+    desk.done("params set install-unlock -f unlock.yaml --machine web2");
+    desk.done("machines install -l rack=r1 --bootenv own --yes");
+    (1..=2).for_each(|number| rack.boot(number, "done"));
+
+    // The param counts only at an install.
+    desk.done("params set install-unlock -f unlock.yaml --machine web1");
+    desk.check("machines describe web1", 0, "has to type the passphrase");
+    desk.check("machines describe web2", 0, "unlocks by Tang or its TPM");
+    assert_eq!(rack.names("disk.unlock=passphrase"), "web1\n");
+}

@@ -109,7 +109,7 @@ umoci insert --image layout:12 root /
 umoci insert --image layout:12 release /etc/release
 umoci insert --image layout:12 --whiteout /etc/deleted";
 
-/// The facts of a medium, and the files in its root archive.
+/// A medium, and the files in its root archive.
 fn stored(site: &Site, medium: &str) -> Result<(Value, String)> {
     let medium: Value = site.cluster.cli(&["media", "get", medium])?.json()?;
     let url = format!(
@@ -118,7 +118,7 @@ fn stored(site: &Site, medium: &str) -> Result<(Value, String)> {
         medium["name"].as_str().unwrap_or_default()
     );
     let files = site.shell(&format!("curl -fsS {url} | tar --zstd --list"))?;
-    Ok((medium["facts"].clone(), files))
+    Ok((medium, files))
 }
 
 #[test]
@@ -128,8 +128,9 @@ fn an_image_gives_the_same_files_from_a_registry_and_from_its_archives() -> Resu
         site.shell(&format!("{MOCK_ROOT}{MOCK_IMAGE}"))?;
         let registry = Registry::start(site)?;
         let digest = registry.push("12")?;
-        registry.add("image", "12", "pulled")?;
-        let (facts, files) = stored(site, "pulled")?;
+        registry.add("image", &format!("12@{digest}"), "pulled")?;
+        let (pulled, files) = stored(site, "pulled")?;
+        let facts = &pulled["facts"];
         ensure!(facts["image_digest"] == digest.as_str(), "{facts}");
         has_all(
             &files,
@@ -138,19 +139,24 @@ fn an_image_gives_the_same_files_from_a_registry_and_from_its_archives() -> Resu
         ensure!(!files.contains("deleted"), "{files}");
 
         site.shell(
-            "skopeo copy oci:layout:12 docker-archive:saved.tar:compute:12 && gzip <saved.tar >compute:12.tar.gz
+            "skopeo copy oci:layout:12 docker-archive:saved.tar:compute:12 && gzip <saved.tar >saved:1.tar.gz
             skopeo copy oci:layout:12 oci-archive:oci.tar",
         )?;
-        for (name, file) in [("saved", "compute:12.tar.gz"), ("oci", "oci.tar")] {
+        for (name, file, version) in [
+            ("saved", "saved:1.tar.gz", "compute:12@"),
+            ("oci", "oci.tar", "oci.tar@"),
+        ] {
             site.muster(&format!(
                 "media add image --name {name} --root {}",
                 site.file(file).display()
             ))?;
             let (other, _) = stored(site, name)?;
             ensure!(
-                other["root_sha256"] == facts["root_sha256"] && other["root_sha256"].is_string(),
+                other["facts"]["root_sha256"] == facts["root_sha256"]
+                    && facts["root_sha256"].is_string(),
                 "{other} {facts}"
             );
+            has_all(other["version"].as_str().unwrap_or_default(), &[version])?;
         }
         Ok(())
     })
