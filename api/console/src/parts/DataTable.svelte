@@ -249,5 +249,9 @@
     .sort {
       min-height: 1.5rem;
     }
+    /* A finger needs room between the buttons of the head and the first link. */
+    [role='row'] {
+      padding-bottom: 0.125rem;
+    }
   }
 </style>
