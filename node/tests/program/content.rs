@@ -634,6 +634,21 @@ fn a_new_built_in_name_leaves_the_param_of_the_site_alone() {
 }
 
 #[test]
+fn a_new_built_in_workflow_leaves_that_of_the_site_alone() {
+    let (user, _site) = logged_in();
+    let site = "{kind: content, name: operations, version: 1.0.0, workflows: [{name: retire, steps: [{approve: old}]}]}\n---\n\
+        {kind: workflow, name: rolling-reboot, steps: [{approve: ours}]}";
+    apply(&user, site, 0, "");
+    user.check(
+        "content upgrade --yes",
+        0,
+        "is called `muster-rolling-reboot`",
+    );
+    user.check("workflows get rolling-reboot", 0, "ours");
+    user.check("workflows get retire", 0, "erase");
+}
+
+#[test]
 fn a_mere_word_in_an_old_pack_does_not_give_it_the_param_of_the_site() {
     let (user, _site) = logged_in();
     let site = "{kind: content, name: common, version: 1.0.0, description: Uses no repositories}\n---\n\

@@ -75,7 +75,7 @@ impl Choices {
 struct Taken(BTreeMap<(ObjectKind, String), Value>);
 
 impl Taken {
-    async fn read(context: &Context) -> Result<Self, Error> {
+    async fn read(context: &Context, installed: &Catalog) -> Result<Self, Error> {
         let mut taken = BTreeMap::new();
         for (kind, fields) in [
             (ObjectKind::Param, "name,secure"),
@@ -84,14 +84,19 @@ impl Taken {
             (ObjectKind::Task, "name,script"),
             (ObjectKind::Workflow, "name,steps"),
         ] {
-            let call = search(kind.plural(), None).query("fields", format!("{fields},owned_by"));
+            let call = search(kind.plural(), None).query("fields", fields);
             let items = match pages(context, call, None).await {
                 // Older nodes have no tasks, and not everybody may read them. A clash is refused all the same.
                 Err(_) if matches!(kind, ObjectKind::Task | ObjectKind::Workflow) => Vec::new(),
                 items => items?,
             };
-            for item in items {
+            for mut item in items {
                 let name = item["name"].as_str().unwrap_or_default().to_owned();
+                // Nodes do not say this of tasks and workflows.
+                let owner = installed.iter().find(|pack| pack.has(kind, &name));
+                if let Some((fields, owner)) = item.as_object_mut().zip(owner) {
+                    fields.insert("owned_by".to_owned(), owner.name.as_str().into());
+                }
                 taken.insert((kind, name), item);
             }
         }
@@ -178,7 +183,7 @@ pub async fn avoid_site_names(
     wanted: &[&Content],
     names: &mut Names,
 ) -> Result<(), Error> {
-    let taken = Taken::read(context).await?;
+    let taken = Taken::read(context, &catalogs.installed).await?;
     // Built-in content may have used a param before it declared it.
     let is_replaced = |pack: &&Content| {
         catalogs
@@ -268,11 +273,12 @@ async fn has_values(context: &Context, param: &str) -> Result<bool, Error> {
 /// error has them, as flags for `command`.
 pub async fn settle(
     context: &Context,
+    installed: &Catalog,
     wanted: &[&Content],
     mut names: Names,
     command: &str,
 ) -> Result<Vec<Content>, Error> {
-    let taken = Taken::read(context).await?;
+    let taken = Taken::read(context, installed).await?;
     wanted
         .iter()
         .try_for_each(|it| taken.check_kept(it, &names))?;

@@ -91,8 +91,14 @@ impl InstallOptions {
             return Ok(Vec::new());
         }
         let chosen = self.choices.names(&catalogs.installed);
-        let mut content =
-            clashes::settle(context, &missing, chosen, &self.command("install")).await?;
+        let mut content = clashes::settle(
+            context,
+            &catalogs.installed,
+            &missing,
+            chosen,
+            &self.command("install"),
+        )
+        .await?;
         let send =
             async |content: &[Content]| context.client.ask(self.mode.of(self.call(content))).await;
         let answer = compat::send_content(&mut content, send).await;
@@ -243,8 +249,14 @@ pub async fn upgrade(context: &Context, options: &UpgradeOptions) -> Result<(), 
     if install.source.file.is_none() {
         clashes::avoid_site_names(context, &catalogs, &changed, &mut chosen).await?;
     }
-    let mut content =
-        clashes::settle(context, &changed, chosen, &install.command("upgrade")).await?;
+    let mut content = clashes::settle(
+        context,
+        &catalogs.installed,
+        &changed,
+        chosen,
+        &install.command("upgrade"),
+    )
+    .await?;
     let try_out = async |content: &[Content]| {
         context
             .client
