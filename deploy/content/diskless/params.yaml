@@ -1,8 +1,8 @@
 kind: param
 name: diskless-host-key
 description: >-
-  The private SSH host key of a diskless machine, for Ed25519 and without a passphrase. A node makes it at the first boot, and each claim and release deletes it. Unset it to get a
-  new one.
+  The private SSH host key of a diskless machine, for Ed25519 and without a passphrase. A node makes it at the first boot, and
+  deletes it when the machine changes hands. Unset it to get a new one.
 secure: true
 schema:
   # Each key for Ed25519 without a passphrase begins like this.

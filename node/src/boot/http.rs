@@ -327,6 +327,7 @@ pub(super) fn refused(problem: &Problem) -> Response {
         | Problem::NoAttempt
         | Problem::HttpsOnly
         | Problem::RootOnly
+        | Problem::ClaimInDoubt(_)
         | Problem::Stranger(_) => StatusCode::FORBIDDEN,
         Problem::NoHostKey | Problem::Unconfirmed | Problem::Interrupted | Problem::Peers => {
             StatusCode::SERVICE_UNAVAILABLE

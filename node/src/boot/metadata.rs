@@ -10,7 +10,7 @@ use muster_input::options;
 use muster_input::params::ssh_keys::keys_or_lines;
 use muster_input::user_data::UserData;
 use muster_storage::State;
-use muster_storage::model::{Machine, MachineClaim};
+use muster_storage::model::{Machine, MachineClaim, Object};
 use muster_storage::state::os_host_name;
 use serde_json::{Map, Value, json};
 
@@ -48,7 +48,7 @@ pub fn text(
     Some(match on_disk.unwrap_or(path) {
         "meta-data" => {
             let mut meta = json!({"instance-id": machine.uuid});
-            if let Some(name) = host_name(machine) {
+            if let Some(name) = host_name(state, machine) {
                 meta["local-hostname"] = name.into();
             }
             document(&meta)
@@ -61,7 +61,7 @@ pub fn text(
         "vendor-data" if claimed.is_some() => cloud_config(own_config(state, machine, params)),
         "vendor-data" => cloud_config(json!({})),
         "network-config" => document(&network(state, machine, on_disk.is_some(), client)),
-        "ignition.json" => document(&ignition(machine, ssh_keys(params), claimed)),
+        "ignition.json" => document(&ignition(state, machine, ssh_keys(params), claimed)),
         PARAMS => document(&Value::Object(params.clone())),
         _ => return None,
     })
@@ -98,7 +98,7 @@ fn is_ignition(user_data: &str) -> bool {
 /// The host name and the keys, for cloud-init.
 fn own_config(state: &State, machine: &Machine, params: &Map<String, Value>) -> Value {
     let mut config = json!({});
-    if let Some(name) = host_name(machine) {
+    if let Some(name) = host_name(state, machine) {
         config["hostname"] = name.as_str().into();
         if let Some(domain) = domain(state, machine) {
             config["fqdn"] = format!("{name}.{domain}").into();
@@ -116,10 +116,14 @@ fn document(value: &Value) -> String {
 }
 
 /// The first label of a machine's name, which may be a full domain name. None if it is not a valid host name.
-fn host_name(machine: &Machine) -> Option<String> {
+fn host_name(state: &State, machine: &Machine) -> Option<String> {
     let label = machine.name.split('.').next()?;
-    // A name that is fine as it is keeps its letter case.
-    options::is_host_name(&machine.name).then(|| match label.contains('_') {
+    let is_other =
+        |object: &Object| matches!(object, Object::Machine(other) if other.uuid != machine.uuid);
+    // `gpu_01` must not call itself like the machine `gpu-01`. A name that is fine as it is keeps its letter case.
+    let takes_hyphens =
+        label.contains('_') && !state.namesakes(&machine.name).into_iter().any(is_other);
+    options::is_host_name(&machine.name).then(|| match takes_hyphens {
         true => os_host_name(label),
         false => label.to_owned(),
     })
@@ -177,14 +181,14 @@ fn network(state: &State, machine: &Machine, on_disk: bool, client: IpAddr) -> V
     json!({"version": 2, "ethernets": cards.collect::<Map<_, _>>()})
 }
 
-fn ignition(machine: &Machine, keys: Vec<String>, user_data: Option<&str>) -> Value {
+fn ignition(state: &State, machine: &Machine, keys: Vec<String>, user_data: Option<&str>) -> Value {
     let mut config = json!({"ignition": {"version": "3.3.0"}});
     // The values of a merged config win.
     if let Some(text) = user_data.filter(|text| is_ignition(text)) {
         let source = format!("data:;base64,{}", BASE64_STANDARD.encode(text));
         config["ignition"]["config"] = json!({"merge": [{"source": source}]});
     }
-    if let Some(name) = host_name(machine) {
+    if let Some(name) = host_name(state, machine) {
         config["storage"] = json!({"files": [{
             "path": "/etc/hostname",
             "mode": 0o644,
@@ -262,7 +266,7 @@ mod tests {
     fn only_an_ignition_config_is_merged_into_the_default_one() {
         let merged = json!({"merge": [{"source": "data:;base64,eyJpZ25pdGlvbiI6e319"}]});
         for (data, expected) in [(r#"{"ignition":{}}"#, merged), ("#!/bin/sh", Value::Null)] {
-            let config = ignition(&machine("m1"), Vec::new(), Some(data));
+            let config = ignition(&State::default(), &machine("m1"), Vec::new(), Some(data));
             assert_eq!(config["ignition"]["config"], expected);
             assert_eq!(shows_user_data("ignition.json", data), expected.is_object());
         }

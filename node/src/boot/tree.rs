@@ -152,6 +152,9 @@ pub enum Problem {
         "only root on a diskless machine gets this file: fetch it by HTTPS, from a port below 1024"
     )]
     RootOnly,
+    /// The claim of a diskless machine is from before a restore.
+    #[error("{0}")]
+    ClaimInDoubt(String),
     /// The host key of a diskless machine could not be stored.
     #[error(
         "the first diskless boot of a machine needs a quorum, which stores its SSH host key; try again"

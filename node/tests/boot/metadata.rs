@@ -78,6 +78,26 @@ async fn a_machine_is_not_told_a_name_that_no_host_can_have() {
 }
 
 #[tokio::test]
+async fn a_machine_gets_no_name_of_another_and_keeps_the_params_of_the_site() {
+    let site = Site::new().await;
+    site.artifact("live/vmlinuz", b"kernel").await;
+    for object in [
+        json!({"bootenv": {"name": "plain", "kernel": "live/vmlinuz", "kernel_args": "token={{ machine.token }}"}}),
+        json!({"machine": {"name": "gpu_01", "macs": [MAC], "uuid": UUID, "bootenv": "plain",
+            "params": {"diskless-host-key": "/srv/keys/1"}}}),
+    ] {
+        site.apply(&object.to_string()).await;
+    }
+    let token = token(&site).await.unwrap();
+    let get = async |name| site.get(&path(&token, name)).await.ok_text();
+    assert!(get("params.json").await.contains("/srv/keys/1"));
+    assert!(get("meta-data").await.contains("gpu-01"));
+    let other = json!({"machine": {"name": "gpu-01", "macs": ["52:54:00:00:07:07"], "uuid": "00000000-0000-4000-8000-000000000707"}});
+    site.apply(&other.to_string()).await;
+    assert!(get("meta-data").await.contains("gpu_01"));
+}
+
+#[tokio::test]
 async fn machine_reads_what_it_is_told_with_its_token_only() {
     let site = site().await;
     let token = token(&site).await.unwrap();

@@ -5,7 +5,7 @@
 
 use muster_raft::{Keyring, Purpose};
 use muster_storage::command::LifecycleCommand;
-use muster_storage::model::{DISKLESS_HOST_KEY, ObjectKind};
+use muster_storage::model::ObjectKind;
 use muster_storage::state::Owner;
 use ring::signature::{Ed25519KeyPair, KeyPair as _};
 use ssh_key::private::Ed25519Keypair;
@@ -25,10 +25,11 @@ impl Tree {
     ) -> Result<(), Problem> {
         let lacking = self.cluster.read(|state| {
             let machine = state.machine_with_uuid(uuid)?;
+            let param = state.host_key_param()?;
             (state.lacks_host_key(machine) && addressee::is_of(state, machine, client.address))
-                .then(|| machine.name.clone())
+                .then(|| (machine.name.clone(), param.to_owned()))
         });
-        let Some(name) = lacking else {
+        let Some((name, param)) = lacking else {
             return Ok(());
         };
         let owner = Owner {
@@ -36,7 +37,7 @@ impl Tree {
             key: &name,
         };
         let value = serde_json::Value::from(new_host_key().ok_or(Problem::Interrupted)?);
-        let place = owner.place(DISKLESS_HOST_KEY);
+        let place = owner.place(&param);
         let key = keyring.seal(Purpose::Params, value.to_string().as_bytes(), &place);
         let key = key.map_err(|_| Problem::Interrupted)?;
         let command = LifecycleCommand::KeepHostKey { name, key };

@@ -5,9 +5,7 @@ use muster_input::params::ssh_keys;
 use muster_raft::Keyring;
 use muster_render::machine_token;
 use muster_render::template::{self, Job, NodeView, RenderContext};
-use muster_storage::model::{
-    self, BIOS_PARAM, DISKLESS_HOST_KEY, Machine, RenderedFile, bios_passwords,
-};
+use muster_storage::model::{self, BIOS_PARAM, Machine, RenderedFile, bios_passwords};
 use muster_storage::state::Kept;
 use muster_storage::{Feature, State};
 use serde_json::{Map, Value};
@@ -114,6 +112,9 @@ impl Tree {
             if token.is_some() && !client.is_root && state.has_public_boot_token(machine) {
                 return refused(Problem::RootOnly);
             }
+            if let Some(why) = token.and_then(|_| state.why_diskless_waits(machine)) {
+                return refused(Problem::ClaimInDoubt(why));
+            }
             let is_diskless = token.is_some() && state.is_diskless(&machine.bootenv);
             // This node was behind when it looked for the key.
             if is_diskless && state.lacks_host_key(machine) {
@@ -122,8 +123,8 @@ impl Tree {
             let Some((bootenv, file)) = file_of(state, machine, path) else {
                 let mut params = template::params(state, machine, keyring);
                 params.retain(|name, _| !state.is_final_file_secret(uuid, name));
-                if !is_diskless && !state.is_own_param(DISKLESS_HOST_KEY) {
-                    params.remove(DISKLESS_HOST_KEY);
+                if let Some(name) = state.host_key_param().filter(|_| !is_diskless) {
+                    params.remove(name);
                 }
                 let has_all = path.ends_with(metadata::PARAMS);
                 if has_all {

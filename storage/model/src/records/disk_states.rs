@@ -458,7 +458,7 @@ impl Lifecycle {
     }
 
     /// Whether the disk with this serial is known to be erased.
-    fn is_erased(&self, serial: &str) -> bool {
+    pub(crate) fn is_erased(&self, serial: &str) -> bool {
         self.disks
             .get(serial)
             .is_some_and(|disk| disk.contents == DiskContents::Erased)

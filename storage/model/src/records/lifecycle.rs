@@ -20,6 +20,9 @@ pub struct Lifecycle {
     /// What is on the disks that an install or an erase has had, by serial.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub disks: BTreeMap<String, DiskState>,
+    /// Whether its RAID volumes have been changed since its last inventory.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_changed_volumes: bool,
     /// Whether its last installer was booted from virtual media.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_installed_by_virtual_media: bool,

@@ -73,6 +73,9 @@ impl State {
         let mut rule = format!("{origin}: `{name}`");
         let target = if name == LOCAL {
             BootTarget::Local
+        } else if let Some(why) = machine.and_then(|known| self.why_diskless_waits(known)) {
+            rule = format!("{rule}; but the machine boots its disk, because {why}");
+            BootTarget::Local
         } else if name == Settings::hold() {
             BootTarget::Hold {
                 reason: match machine {

@@ -134,6 +134,7 @@ impl State {
             Some(bootenv) => drop(self.order_install(context, machine, bootenv, None)?),
             None => {}
         }
+        self.open_disks_to_holder(machine);
         if !power || self.named_machine(machine)?.bmc.is_none() {
             return Ok(());
         }

@@ -68,7 +68,8 @@ impl State {
     fn check_rebuildable(&self, order: &RebuildOrder) -> Result<(), Rejection> {
         let RebuildOrder { holder, pool, .. } = order;
         for &machine in &order.machines {
-            let name = &self.named_machine(machine)?.name;
+            let known = self.named_machine(machine)?;
+            let name = &known.name;
             let is_its = self
                 .claim_of(machine)
                 .is_some_and(|claim| (&claim.holder, &claim.pool) == (holder, pool));
@@ -80,6 +81,12 @@ impl State {
             };
             obstacle.map_or(Ok(()), |why| Err(Rejection::Conflict(why)))?;
             self.check_provides_os(&order.bootenv, name)?;
+            if self.is_diskless(&order.bootenv) && self.spared_after_diskless_os(known).is_some() {
+                return Err(Rejection::Conflict(format!(
+                    "a diskless OS can write to all disks of machine `{name}`, and its release would not erase them all; \
+                     an operator has to list them in `erase-disks`, or renew its inventory"
+                )));
+            }
         }
         Ok(())
     }

@@ -15,7 +15,7 @@ use crate::{
 
 impl State {
     /// The pool of a machine, if its releases must leave no data behind.
-    fn pool_that_erases(&self, machine: &Machine) -> Option<&MachinePool> {
+    pub(in crate::state) fn pool_that_erases(&self, machine: &Machine) -> Option<&MachinePool> {
         let pooled = self
             .pooled(machine.uuid)
             .filter(|_| self.supports(Feature::DiskStates))?;
@@ -39,17 +39,20 @@ impl State {
                 .get(name)
                 .or_else(|| self.plain_param_without_claim(Some(machine), name))
         };
-        let mut disks = self.lifecycle(machine.uuid);
         match bootenv.as_ref().and_then(|name| self.bootenv(name)) {
-            Some(bootenv) if bootenv.installs => {
-                return self.spared_after_install(machine, bootenv, param);
+            Some(bootenv) if bootenv.installs => self.spared_after_install(machine, bootenv, param),
+            _ if self.is_diskless(bootenv.as_ref().unwrap_or(&machine.bootenv)) => {
+                self.spared_after_diskless_os(machine)
             }
-            Some(bootenv) if bootenv.diskless => disks
-                .to_mut()
-                .open_to_diskless_os(self.hardware(machine.uuid)),
-            _ => {}
+            _ => self.spared_by_next_release(machine, &self.lifecycle(machine.uuid)),
         }
-        self.spared_by_next_release(machine, &disks)
+    }
+
+    /// Why the release of a machine would fail after its holder has had a diskless OS.
+    pub(super) fn spared_after_diskless_os(&self, machine: &Machine) -> Option<String> {
+        let mut after = self.lifecycle(machine.uuid).into_owned();
+        after.open_to_diskless_os(self.hardware(machine.uuid));
+        self.spared_by_next_release(machine, &after)
     }
 
     /// Why the release of a machine would fail after an install with these params.
@@ -207,6 +210,13 @@ impl State {
         disks: &Lifecycle,
         is_erased: impl Fn(&str) -> bool,
     ) -> Option<String> {
+        if disks.has_changed_volumes {
+            return Some(format!(
+                "the RAID volumes of machine `{0}` that are newer than its inventory; run `muster machines boot {0} --bootenv \
+                 discovery --power` first",
+                machine.name
+            ));
+        }
         let hardware = self.hardware(machine.uuid);
         let named = self.param_of_release(machine, INSTALL_DISK);
         let planned = match hardware

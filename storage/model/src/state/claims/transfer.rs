@@ -101,6 +101,7 @@ impl State {
         for pooled in self.rows_of_claim(claim) {
             self.check_transferable(self.named_machine(pooled.machine)?)?;
             self.cancel_requests(context, pooled.machine, &former)?;
+            self.delete_host_key(context, pooled.machine);
             let transferred = Pooled {
                 user: Some(claim.user.clone()),
                 // These end the boot tokens, and hide the former user's events and jobs.

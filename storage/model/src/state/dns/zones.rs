@@ -272,7 +272,7 @@ impl State {
     }
 
     /// The machines and reservations that DNS would give the same name as a host with this one.
-    pub(crate) fn namesakes(&self, name: &str) -> Vec<&Object> {
+    pub fn namesakes(&self, name: &str) -> Vec<&Object> {
         if !is_host_name(first_label(name)) {
             return Vec::new();
         }

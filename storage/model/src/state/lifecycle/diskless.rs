@@ -7,8 +7,8 @@ use crate::command::Rejection;
 use crate::event::{Action, Subject};
 use crate::state::table::{Context, State};
 use crate::{
-    DISKLESS_HOST_KEY, DisklessBoot, DisklessReport, Feature, InstalledMedium, LOCAL, Lifecycle,
-    Machine, Medium, NodeId, Object, Sealed, Step, Timestamp,
+    Content, DISKLESS_HOST_KEY, DisklessBoot, DisklessReport, Feature, InstalledMedium, LOCAL,
+    Lifecycle, Machine, Medium, NodeId, Object, Sealed, Step, Timestamp,
 };
 
 impl State {
@@ -49,6 +49,14 @@ impl State {
     pub fn is_diskless_by_claim(&self, machine: &Machine) -> bool {
         let claim = self.claim_of(machine.uuid);
         claim.is_some_and(|claim| claim.bootenv.is_some()) && self.is_diskless(&machine.bootenv)
+    }
+
+    /// Why a machine does not get its diskless OS. After a restore, that could give a former holder's keys and user data to
+    /// the present one, and the former one a login beside the present one's disks.
+    pub fn why_diskless_waits(&self, machine: &Machine) -> Option<String> {
+        let pooled = self.pooled(machine.uuid)?;
+        self.why_holder_waits(pooled)
+            .filter(|_| pooled.needs_confirmation && self.is_diskless(&machine.bootenv))
     }
 
     /// Whether a machine runs a diskless OS, or has or may still have one that was installed.
@@ -115,10 +123,20 @@ impl State {
         self.note(context, uuid, Some(node), Step::Reported);
         if let Some(why) = &report.failure {
             self.fail_restart(context, uuid, why);
-        } else if self.claim_of(uuid).is_some() {
+        }
+        self.open_disks_to_holder(uuid);
+        Ok(())
+    }
+
+    /// Counts the disks of a claimed diskless machine as its holder's. This cannot wait for the report of a boot, which the
+    /// holder could hold back.
+    pub(in crate::state) fn open_disks_to_holder(&mut self, uuid: Uuid) {
+        let machine = self.machine_with_uuid(uuid);
+        if self.claim_of(uuid).is_some()
+            && machine.is_some_and(|known| self.is_diskless(&known.bootenv))
+        {
             self.change_disks(uuid, Lifecycle::open_to_diskless_os);
         }
-        Ok(())
     }
 
     /// A machine has got the script of this bootenv at the time `at`, so it has restarted.
@@ -164,12 +182,22 @@ impl State {
         Ok(())
     }
 
+    /// The param with the host key, if a content pack uses one. It has another name if the site used this one before.
+    pub fn host_key_param(&self) -> Option<&str> {
+        let key = format!("param/{DISKLESS_HOST_KEY}");
+        let renamed = self
+            .all::<Content>()
+            .find_map(|pack| pack.renamed.get(&key));
+        let name = renamed.map_or(DISKLESS_HOST_KEY, String::as_str);
+        (self.is_secure(name) && !self.is_own_param(name)).then_some(name)
+    }
+
     /// Whether a node has to make the host key of a diskless machine, because the pack wants one and no param has it.
     pub fn lacks_host_key(&self, machine: &Machine) -> bool {
         self.is_diskless(&machine.bootenv)
-            && self.is_secure(DISKLESS_HOST_KEY)
-            && !self.is_own_param(DISKLESS_HOST_KEY)
-            && !self.params(Some(machine)).contains_key(DISKLESS_HOST_KEY)
+            && self
+                .host_key_param()
+                .is_some_and(|name| !self.params(Some(machine)).contains_key(name))
     }
 
     /// Of two nodes that make a key at once, the first wins. A lock does not count: the machine could not boot otherwise.
@@ -188,10 +216,9 @@ impl State {
             return Err(Rejection::Conflict(why.to_owned()));
         }
         let machine = self.get::<Machine>(name);
-        if let Some(mut machine) = machine.filter(|known| self.lacks_host_key(known)).cloned() {
-            machine
-                .sealed
-                .insert(DISKLESS_HOST_KEY.to_owned(), key.clone());
+        let lacking = machine.filter(|known| self.lacks_host_key(known)).cloned();
+        if let Some((mut machine, param)) = lacking.zip(self.host_key_param()) {
+            machine.sealed.insert(param.to_owned(), key.clone());
             self.write_object(context, Object::Machine(machine));
         }
         Ok(())
@@ -199,12 +226,15 @@ impl State {
 
     /// Whoever has had a machine knows its host key, so it gets a new one when it changes hands.
     pub(in crate::state) fn delete_host_key(&mut self, context: Context<'_>, uuid: Uuid) {
-        if !self.supports(Feature::Diskless) || self.is_own_param(DISKLESS_HOST_KEY) {
+        let Some(param) = self
+            .host_key_param()
+            .filter(|_| self.supports(Feature::Diskless))
+        else {
             return;
-        }
-        let has_key = |known: &&Machine| known.sealed.contains_key(DISKLESS_HOST_KEY);
+        };
+        let has_key = |known: &&Machine| known.sealed.contains_key(param);
         if let Some(mut machine) = self.machine_with_uuid(uuid).filter(has_key).cloned() {
-            machine.sealed.remove(DISKLESS_HOST_KEY);
+            machine.sealed.remove(param);
             self.write_object(context, Object::Machine(machine));
         }
     }

@@ -8,7 +8,7 @@ use crate::state::table::State;
 use crate::{
     BmcChange, Bootenv, CONFIRM_INSTALL, Disk, DiskChoice, DiskContents, DiskState, Feature,
     Hardware, INSTALL_DISK, Install, InstallDisks, InstallPhase, InstalledMedium, Job, Lifecycle,
-    Machine, Medium, ObjectKind, Run, Status, Timestamp,
+    Machine, Medium, ObjectKind, PowerAction, Run, Status, Timestamp,
 };
 
 impl State {
@@ -339,7 +339,10 @@ impl State {
     pub(in crate::state) fn note_inventory(&mut self, machine: Uuid) {
         // That is how an operator says that missing disks are gone for good.
         let is_serviced = self.maintenance(machine).is_some() && self.claim_of(machine).is_none();
+        let order = self.power(machine).and_then(|power| power.open_order());
+        let may_change_volumes = order.is_some_and(|order| order.action == PowerAction::Raid);
         self.change_disks(machine, |lifecycle, hardware| {
+            lifecycle.has_changed_volumes &= may_change_volumes;
             if let Some(hardware) = hardware {
                 lifecycle.follow_inventory(hardware, is_serviced);
             }

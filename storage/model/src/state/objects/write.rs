@@ -173,6 +173,9 @@ impl State {
             RowKey::Object(kind, key),
             Some(Row::Object(Box::new(record))),
         );
+        if let Object::Machine(machine) = &object {
+            self.open_disks_to_holder(machine.uuid);
+        }
         self.changed(context, action, Subject::Object(object));
     }
 

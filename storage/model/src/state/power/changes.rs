@@ -222,6 +222,7 @@ impl State {
             }
             ChangeNote::SendsVolumeChange(left) => {
                 (order.volume_changes_left, order.task) = (Some(*left), None);
+                self.outdate_inventory(by.machine);
             }
             ChangeNote::Erases(volumes) => {
                 self.start_volume_loss(by.machine, &mut order, volumes)?

@@ -3,7 +3,7 @@
 use crate::command::Rejection;
 use crate::rules::invalid;
 use crate::state::table::State;
-use crate::{Disk, Machine, PowerOrder, RAID_PARAM, RaidChange, RaidVolume};
+use crate::{Disk, Machine, PoolPhase, PowerOrder, RAID_PARAM, RaidChange, RaidVolume};
 
 use uuid::Uuid;
 
@@ -37,21 +37,36 @@ impl State {
 
     fn has_unnamed_data(&self, machine: Uuid) -> bool {
         let serials = self.disks_with_data(machine);
+        let runs_unseen =
+            self.last_diskless_os(machine).is_some() && self.hardware(machine).is_none();
+        runs_unseen
+            || self.has_used_disks(machine)
+                && (serials.is_empty() || serials.iter().any(String::is_empty))
+    }
+
+    fn has_used_disks(&self, machine: Uuid) -> bool {
         self.lifecycle(machine)
             .all_disks()
             .any(|disk| disk.is_in_use())
-            && (serials.is_empty() || serials.iter().any(String::is_empty))
     }
 
-    /// The serials of the disks that had data at the last inventory, or may have got some from an install since.
+    /// The serials of the disks that had data at the last inventory, or may have got some from an OS since.
     fn disks_with_data(&self, machine: Uuid) -> Vec<String> {
         let (lifecycle, hardware) = (self.lifecycle(machine), self.hardware(machine));
-        let is_installed = lifecycle.all_disks().any(|disk| disk.is_in_use());
+        let is_installed = self.has_used_disks(machine);
+        let is_diskless = self.last_diskless_os(machine).is_some();
         let used = lifecycle.used_disks(hardware, &[]);
         let disks = hardware.into_iter().flat_map(|hardware| &hardware.disks);
-        let with_data =
-            disks.filter(|disk| !disk.blank || is_installed && used.contains(disk.key()));
+        let with_data = disks
+            .filter(|disk| !disk.blank || is_diskless || is_installed && used.contains(disk.key()));
         with_data.map(|disk| disk.serial.clone()).collect()
+    }
+
+    /// A change of volumes is about to be sent, so the inventory may no longer have all disks.
+    pub(super) fn outdate_inventory(&mut self, machine: Uuid) {
+        self.change_disks(machine, |lifecycle, hardware| {
+            lifecycle.has_changed_volumes = hardware.is_some()
+        });
     }
 
     /// Volumes are about to be deleted. One that the inventory does not show may be any disk.
@@ -75,17 +90,11 @@ impl State {
             true => known.clone(),
             false => Vec::from_iter(disks.iter().filter(|disk| disk.is_built_in()).map(serials)),
         };
-        let lifecycle = self.lifecycle(machine);
-        let is_kept = |serial: &&String| {
-            lifecycle
-                .disks
-                .get(*serial)
-                .is_some_and(|disk| disk.is_kept)
-        };
-        if let Some(kept) = doubted.iter().find(is_kept) {
-            let why = format!(
-                "this may delete disk {kept}, which the storage layout keeps, so nothing was changed; erase that disk first"
-            );
+        let owner = self.named_machine(machine)?;
+        let obstacle = self
+            .why_volumes_are_kept(owner, &doubted)
+            .or_else(|| self.why_release_needs_volumes(owner, &doubted));
+        if let Some(why) = obstacle {
             return Err(invalid(RAID_PARAM, &why));
         }
         let now = self.time();
@@ -96,6 +105,57 @@ impl State {
         order.lost_disks.sort();
         order.lost_disks.dedup();
         Ok(())
+    }
+
+    /// Why these disks must not be deleted: an install has kept one, or the next install would.
+    fn why_volumes_are_kept(&self, machine: &Machine, serials: &[String]) -> Option<String> {
+        let lifecycle = self.lifecycle(machine.uuid);
+        let plan = self.storage_plan(None, |name| self.plain_param(Some(machine), name), None);
+        let plan = plan
+            .and_then(Result::ok)
+            .filter(|plan| plan.groups.iter().any(|group| group.keep));
+        let planned = plan
+            .as_ref()
+            .and_then(|plan| plan.install_disks(self.hardware(machine.uuid)?));
+        // Without a record of single disks, only the layout tells what the last install has kept.
+        let is_unrecorded = lifecycle.disk.is_in_use();
+        let is_kept = |serial: &&String| {
+            let mut to_keep = planned.iter().flat_map(|disks| &disks.kept);
+            let has_data =
+                to_keep.any(|disk| disk.serial == **serial && (!disk.blank || is_unrecorded));
+            let was_kept = lifecycle
+                .disks
+                .get(*serial)
+                .is_some_and(|disk| disk.is_kept);
+            was_kept || has_data && !lifecycle.is_erased(serial)
+        };
+        match serials.iter().find(is_kept) {
+            Some(kept) => Some(format!(
+                "this may delete disk {kept}, which a storage layout keeps, so nothing was changed; erase that disk first"
+            )),
+            None => (plan.is_some() && planned.is_none() && is_unrecorded).then(|| {
+                "Muster cannot tell which volume the storage layout keeps, so nothing was changed; boot the machine into \
+                 `discovery` once, or take `keep` out of its layout"
+                    .to_owned()
+            }),
+        }
+    }
+
+    /// A release erases volumes. The drives of a deleted one would keep the holder's data.
+    fn why_release_needs_volumes(&self, machine: &Machine, serials: &[String]) -> Option<String> {
+        let pool = self.pool_that_erases(machine)?;
+        self.pooled(machine.uuid)
+            .filter(|pooled| pooled.phase != PoolPhase::Free)?;
+        let lifecycle = self.lifecycle(machine.uuid);
+        let may_have_data =
+            serials.is_empty() || !serials.iter().all(|serial| lifecycle.is_erased(serial));
+        may_have_data.then(|| {
+            format!(
+                "a deleted volume would leave the data of a holder on its drives, so nothing was changed; release the machine \
+                 first, or run `muster pools patch {} -p 'allow_unerased_disks: true'`",
+                pool.name
+            )
+        })
     }
 
     /// The volumes of these disks are gone.

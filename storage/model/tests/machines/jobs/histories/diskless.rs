@@ -75,6 +75,13 @@ impl History {
         report.failure = self.one_in(6).then(|| "too little memory".to_owned());
         let (token_end, has_failed) = (report.token_end, report.failure.is_some());
         assert!(self.commit(self.world.script_sent(machine, DISKLESS)));
+        if !has_failed {
+            self.use_scratch_disk(machine);
+        }
+        // The report is lost, or the holder keeps it back.
+        if self.one_in(6) {
+            return Ok(());
+        }
         assert!(self.commit(self.world.reporting(machine, report)));
         if has_failed {
             return Ok(());
@@ -95,13 +102,14 @@ impl History {
                 object.name
             ));
         }
-        if let Some(holder) = self
-            .holder_of(machine)
-            .filter(|_| state.hardware(machine).is_some())
-        {
+        Ok(())
+    }
+
+    fn use_scratch_disk(&mut self, machine: Uuid) {
+        let has_inventory = self.world.state.hardware(machine).is_some();
+        if let Some(holder) = self.holder_of(machine).filter(|_| has_inventory) {
             self.server(machine).scratch_of = Some(holder);
         }
-        Ok(())
     }
 
     /// Nothing of this try is kept.

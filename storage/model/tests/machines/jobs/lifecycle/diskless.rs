@@ -1,7 +1,9 @@
 //! An OS that runs from memory counts as the OS of its machine.
 
-use muster_model::command::{Admission, ClaimCommand, DiscoveryCommand, LifecycleCommand};
-use muster_model::state::AgentAction;
+use muster_model::command::{
+    Admission, ClaimCommand, DiscoveryCommand, LifecycleCommand, PowerCommand,
+};
+use muster_model::state::{AgentAction, BootClient, BootTarget};
 use muster_model::{
     AgentProcess, Command, DISKLESS_HOST_KEY, DisklessReport, Environment, NodeId, ObjectKind,
     Octets, Sealed, Sha256, Timestamp,
@@ -10,7 +12,9 @@ use serde_json::json;
 use uuid::Uuid;
 
 use super::rebuild_of;
+use crate::machines::jobs::claim_changes::transfer;
 use crate::machines::jobs::claims::{claim_with, delete, lab, release};
+use crate::machines::jobs::holders::{tenants, up_to};
 use crate::machines::jobs::{enroll, process, site, site_with_schema};
 use crate::machines::{World, disk, put, server_with};
 
@@ -292,8 +296,8 @@ fn a_machine_without_disks_is_released_and_one_that_could_not_boot_is_claimed_la
     assert_eq!(world.gets(claim_diskless("bob")), "m2");
 }
 
-#[test]
-fn a_claim_gets_no_machine_whose_release_would_leave_out_a_disk() {
+/// The release of `m1` erases only the first of its two disks.
+fn with_unerased_disk() -> World {
     let mut world = lab(1);
     world.declare_diskless();
     world.put(
@@ -311,8 +315,56 @@ fn a_claim_gets_no_machine_whose_release_would_leave_out_a_disk() {
         server_with(1, |hardware| hardware.disks = disks),
     );
     world.run(DiscoveryCommand::Inventory { machine, sighting });
+    world
+}
+
+#[test]
+fn a_claim_gets_no_diskless_os_if_its_release_would_leave_out_a_disk() {
+    let mut world = with_unerased_disk();
     world.refuses(claim_diskless("ann"), "D2");
+    world.run(world.changed("m1", json!({"bootenv": DISKLESS})));
+    world.refuses(claim_with("ann", 1, |_| {}), "D2");
+
+    world.run(world.changed("m1", json!({"bootenv": "local"})));
     assert_eq!(world.gets(claim_with("ann", 1, |_| {})), "m1");
+    let machine = world.uuid("m1");
+    let mut order = rebuild_of(world.state.claim_of(machine).unwrap(), machine);
+    order.bootenv = DISKLESS.into();
+    world.refuses(ClaimCommand::Rebuild(order), "would not erase them all");
+}
+
+#[test]
+fn the_disks_count_as_the_holders_before_a_boot_is_reported() {
+    let mut world = with_unerased_disk();
+    world.gets(claim_with("ann", 1, |_| {}));
+    world.run(world.changed("m1", json!({"bootenv": DISKLESS})));
+    world.run(release("ann"));
+    let status = world.status("m1");
+    assert!(
+        status.starts_with("failed") && status.contains("D2"),
+        "{status}"
+    );
+}
+
+#[test]
+fn after_a_restore_a_claim_gets_its_diskless_os_only_when_it_is_confirmed() {
+    let boots_diskless = |world: &World| {
+        let mac = world.state.machine("m1").unwrap().macs[0];
+        world.state.boot_plan(&BootClient { mac }).target != BootTarget::Local
+    };
+    let mut world = tenants(up_to(1));
+    world.declare_diskless();
+    world.try_as("ann", claim_diskless("a")).unwrap();
+    let key = world.offer_host_key(1);
+    world.restore();
+    world.run(PowerCommand::Resume);
+    assert!(!boots_diskless(&world));
+    world.run(transfer("ann"));
+    assert!(boots_diskless(&world));
+    assert_eq!(world.offer_host_key(2), key);
+
+    world.run(transfer("bob"));
+    assert_ne!(world.offer_host_key(2), key);
 }
 
 #[test]
@@ -337,6 +389,44 @@ fn a_claim_boots_a_diskless_os_and_its_host_key_ends_with_the_release() {
     assert_eq!(
         world.status("m1"),
         "diskless: v1 compute@1, until its next boot"
+    );
+}
+
+#[test]
+fn a_raid_volume_takes_no_drive_that_a_diskless_os_may_use() {
+    let mut world = running();
+    world.run(world.changed("m1", json!({"params": {"raid-volumes": []}})));
+    let machine = world.state.machine("m1").unwrap();
+    assert!(
+        world
+            .state
+            .raid_change(machine, false)
+            .unwrap()
+            .has_unnamed_data
+    );
+}
+
+#[test]
+fn the_host_key_follows_a_renamed_param() {
+    let mut world = running();
+    let renamed = json!({"param/diskless-host-key": "other-key"});
+    world.put(
+        "content",
+        json!({"name": "diskless", "version": "2", "declares": [{"name": "other-key", "secure": true}], "renamed": renamed}),
+    );
+    let key = Sealed {
+        key: 1,
+        octets: Octets(vec![1]),
+    };
+    let name = "m1".into();
+    world.run(LifecycleCommand::KeepHostKey { name, key });
+    assert!(
+        world
+            .state
+            .machine("m1")
+            .unwrap()
+            .sealed
+            .contains_key("other-key")
     );
 }
 

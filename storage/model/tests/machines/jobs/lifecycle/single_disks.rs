@@ -128,12 +128,16 @@ fn before_volume_loss() -> (World, Claimant) {
     let mut world = lab(&json!({"install-storage": layout(true)}));
     world.run(claim("a", 1));
     world.install_with_agent();
+    let by = start_raid(&mut world);
+    (world, by)
+}
+
+fn start_raid(world: &mut World) -> Claimant {
     world.run(world.changed("m1", json!({"bmc": bmc("10.0.1.1")})));
     let machine = world.uuid("m1");
     let raid = json!({"raid": {"volumes": [], "may_erase": true, "disks_with_data": []}});
     world.run(bmc_changes::change(machine, raid));
-    let by = world.take(world.node(1, machine), PowerStep::Configure);
-    (world, by)
+    world.take(world.node(1, machine), PowerStep::Configure)
 }
 
 fn erases(by: Claimant, volume: &str) -> PowerCommand {
@@ -146,6 +150,8 @@ fn erases(by: Claimant, volume: &str) -> PowerCommand {
 #[test]
 fn the_disk_of_a_deleted_volume_is_in_doubt_first_and_then_gone() {
     let (mut world, by) = before_volume_loss();
+    world.refuses(erases(by, "disk1"), "release the machine first");
+    world.put("pool", json!({"name": "lab", "allow_unerased_disks": true}));
     world.run(erases(by, "disk1"));
     assert_eq!(world.disk_words(), "DATA=data DISK1=partly_written");
     world.run(power::report(by, PowerPhase::Done));
@@ -156,9 +162,40 @@ fn the_disk_of_a_deleted_volume_is_in_doubt_first_and_then_gone() {
 fn a_volume_that_the_layout_keeps_is_not_deleted() {
     let (mut world, by) = before_volume_loss();
     for volume in ["DATA", "NOT-IN-THE-INVENTORY"] {
-        world.refuses(erases(by, volume), "which the storage layout keeps");
+        world.refuses(erases(by, volume), "which a storage layout keeps");
     }
     assert_eq!(world.disk_words(), "DATA=data DISK1=os");
+}
+
+#[test]
+fn a_volume_is_kept_also_if_no_install_has_recorded_it() {
+    let mut world = site_with_schema(9, 2);
+    world.put(
+        "param",
+        json!({"name": "install-storage", "schema": {"format": "storage-layout"}}),
+    );
+    world.declare_installer(json!({"takes_layout": true}));
+    world.set_params(&json!({"install-storage": layout(true)}));
+    world.install_with_agent();
+    let by = start_raid(&mut world);
+    world.refuses(erases(by, "DATA"), "cannot tell which volume");
+    world.report_disks(&ALL);
+    world.refuses(erases(by, "DATA"), "which a storage layout keeps");
+    world.run(erases(by, "DISK1"));
+}
+
+#[test]
+fn a_claim_after_a_change_of_volumes_needs_a_new_inventory() {
+    let mut world = lab(&json!({}));
+    let by = start_raid(&mut world);
+    let note = ChangeNote::SendsVolumeChange(1);
+    world.run(PowerCommand::Note { by, note });
+    // The new volume may come only after this report.
+    world.report_disks(&ALL);
+    world.run(power::report(by, PowerPhase::Done));
+    world.refuses(claim("a", 1), "newer than its inventory");
+    world.report_disks(&ALL);
+    assert_eq!(world.gets(claim("a", 1)), "m1");
 }
 
 #[test]
