@@ -96,7 +96,7 @@ impl Cause {
                 "it is being installed with the old token and CA; wait, or run `muster machines cancel`"
             }
             Self::UnbootedInstall => {
-                "its new OS has not booted, so its agent could not enroll; boot it"
+                "the agent of its new OS has not enrolled; boot that OS, or unset param `install-agent` if it has no agent"
             }
             Self::Booting => {
                 "it is booting a system in memory with the old token and CA; wait, or restart it later"

@@ -60,7 +60,11 @@ async fn the_machines_that_would_be_locked_out_are_named_before_anything_changes
     assert_eq!(affected(&api).await, ["machine m1", "machine m2"]);
 
     let refused = api.post(ROTATE_KEYS, &json!({})).await.expect(409);
-    assert!(refused.text.contains("`m1`: its new OS has not booted"));
+    assert!(
+        refused
+            .text
+            .contains("`m1`: the agent of its new OS has not enrolled")
+    );
     assert!(!refused.text.contains("m2"), "its agent needs no token");
     assert_eq!(keys(&api), [1]);
 

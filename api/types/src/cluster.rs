@@ -504,7 +504,7 @@ answers! {
         /// Its name, its number, or the MAC of an unknown machine.
         pub name: String = "m1",
         /// Why, and what to do.
-        pub reason: String = "its new OS has not booted, so its agent could not enroll; boot it",
+        pub reason: String = "the agent of its new OS has not enrolled",
     }
 
     /// Problems of the site, with the facts behind them.

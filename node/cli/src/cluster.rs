@@ -132,7 +132,8 @@ pub enum ClusterCommand {
     CorrectTime,
     /// Let a cluster that was restored or recovered power machines on and off, and apply rules again.
     ///
-    /// First make sure that no node of the old cluster is running.
+    /// First make sure that no node of the old cluster is running. Zones that publish then remove the names of all hosts
+    /// without a lease or a reservation from your DNS server, so let clients renew their leases before.
     Resume,
     /// Make a node fail on purpose, and measure how clients are affected.
     #[command(subcommand)]

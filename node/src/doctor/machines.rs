@@ -6,7 +6,7 @@ use muster_render::agent;
 use muster_site::view;
 use muster_storage::model::{
     Arch, BmcCause, DiscoveryRule, HealthLevel, InstallPhase, JobPhase, Mac, Machine, ObjectKind,
-    PoolPhase, PowerPhase,
+    PoolPhase, Pooled, PowerPhase, Zone,
 };
 use muster_storage::state::{Budget, DISCOVERY, MachineStatus, PendingAction};
 use muster_storage::{Feature, State, Timestamp};
@@ -50,6 +50,8 @@ pub struct Machines {
     pub failed_installs: Vec<(String, String)>,
     /// The machines that have stopped in the middle of a network boot.
     pub stalled: Vec<String>,
+    /// The claimed machines whose release would leave out a disk, each with the reason.
+    pub failing_releases: Vec<(String, String)>,
     /// The machines whose diskless OS could not start, each with the reason.
     pub failed_diskless_boots: Vec<(String, String)>,
     /// The machines whose last power action has failed within a day, each with the reason.
@@ -143,6 +145,17 @@ fn set_aside(state: &State) -> Vec<(String, String)> {
         Some((machine.name.clone(), pooled.pool.clone()))
     });
     named.collect()
+}
+
+fn failing_releases(state: &State) -> Vec<(String, String)> {
+    let failure = |pooled: &Pooled| {
+        let machine = state.machine_with_uuid(pooled.machine)?;
+        let disks = state.lifecycle(machine.uuid);
+        let why = state.spared_by_pool(state.get(&pooled.pool)?, machine, &disks)?;
+        Some((machine.name.clone(), why))
+    };
+    let held = state.all_pooled().filter(|pooled| pooled.is_held());
+    held.filter_map(failure).collect()
 }
 
 fn failed_diskless_boots(state: &State) -> Vec<(String, String)> {
@@ -251,6 +264,7 @@ impl Machines {
                 && (has_rules
                     || !by_address.is_empty()
                     || !discovering.is_empty()
+                    || state.all::<Zone>().any(Zone::publishes)
                     || state.all_jobs().next().is_some()),
             sharing: by_address.into_values().filter(|it| it.len() > 1).collect(),
             has_idle_rules: has_rules && discovering.is_empty(),
@@ -268,6 +282,7 @@ impl Machines {
                 .map(|(job, it)| (job.id, it.why.clone()))
                 .collect(),
             failed_installs: failed_installs(state),
+            failing_releases: failing_releases(state),
             failed_diskless_boots: failed_diskless_boots(state),
             stalled: stalled(state),
             failed_power_actions: failed_power_actions(state),

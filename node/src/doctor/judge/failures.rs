@@ -32,7 +32,7 @@ const DISKLESS_BOOT: FailureKind = FailureKind {
     one: "the diskless OS of machine `NAME` has not started",
     several: "diskless boots have failed",
     meaning: "such a machine runs no OS",
-    next: "fix the cause, then run `muster machines power netboot NAME`",
+    next: "fix the cause, then run `muster machines power cycle NAME`",
 };
 
 const STALLED_BOOT: FailureKind = FailureKind {
@@ -83,6 +83,14 @@ const RELEASE: FailureKind = FailureKind {
     next: "fix the cause, then run `muster machines release NAME`",
 };
 
+const NEXT_RELEASE: FailureKind = FailureKind {
+    check: "claims",
+    one: "the release of machine `NAME` would fail",
+    several: "releases would fail",
+    meaning: "such a machine stays out of its pool once its holder has released it",
+    next: "do what this finding says, then check with `muster machines release NAME --dry-run`",
+};
+
 pub fn findings(facts: &Machines) -> Vec<Finding> {
     let without_reason =
         |names: &[String]| Vec::from_iter(names.iter().map(|name| (name.clone(), String::new())));
@@ -95,6 +103,7 @@ pub fn findings(facts: &Machines) -> Vec<Finding> {
         PASSWORD.findings(without_reason(&facts.passwords_in_doubt)),
         CONSOLE.findings(facts.consoles.clone()),
         RELEASE.findings(facts.failed_releases.clone()),
+        NEXT_RELEASE.findings(facts.failing_releases.clone()),
     ]
     .concat()
 }

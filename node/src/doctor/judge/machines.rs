@@ -17,8 +17,8 @@ pub fn findings(facts: &Machines) -> Vec<Finding> {
         warning(
             "power",
             finding,
-            "it powers no machine on or off, runs no job, and applies no rule",
-            "make sure that the old cluster is gone, then run `muster cluster resume`",
+            "it powers no machine on or off, runs no job, applies no rule, and sends no DNS updates",
+            "make sure that the old cluster is gone, then run `muster cluster resume`; if zones publish names, first let clients renew their leases, or they lose their names until then",
         )
     });
     let problems = facts.problems.iter().map(|(cause, (names, first))| {
