@@ -270,7 +270,7 @@ pub fn left(written: &Fields, file: &Fields, blank: &Fields) -> Vec<String> {
     let mut found = Vec::new();
     left_in(written, file, blank, "", &mut found);
     // Nodes write this one.
-    found.retain(|field| field.strip_prefix("params.") != Some(muster_model::DISKLESS_HOST_KEY));
+    found.retain(|field| !field.ends_with(muster_model::DISKLESS_HOST_KEY));
     found
 }
 

@@ -12,6 +12,9 @@ use muster_storage::state::{Budget, DISCOVERY, MachineStatus, PendingAction};
 use muster_storage::{Feature, State, Timestamp};
 use muster_types::lifecycle::StatusFlag;
 
+/// Each release that would fail has to be planned, so no more than these are reported.
+const FAILING_RELEASES_MAX: usize = 100;
+
 /// Nothing but the next power action ends such a failure, so it is reported only for this time.
 const POWER_FAILURE_SECS: u64 = 24 * 3600;
 
@@ -155,7 +158,9 @@ fn failing_releases(state: &State) -> Vec<(String, String)> {
         Some((machine.name.clone(), why))
     };
     let held = state.all_pooled().filter(|pooled| pooled.is_held());
-    held.filter_map(failure).collect()
+    held.filter_map(failure)
+        .take(FAILING_RELEASES_MAX)
+        .collect()
 }
 
 fn failed_diskless_boots(state: &State) -> Vec<(String, String)> {

@@ -53,7 +53,7 @@ impl Export {
                 }
                 machines if kind == ObjectKind::Machine => {
                     let machines = without_bootenvs_of_jobs(context, machines?).await?;
-                    let machines = without_host_keys(machines);
+                    let machines = without_host_keys(context, machines).await?;
                     export.add(kind, without_secret_user_data(context, machines).await?);
                     export.omissions.count_marks(&out_of_service(context).await);
                 }
@@ -93,13 +93,30 @@ impl Export {
 }
 
 /// Nodes make the host keys of diskless machines, and delete them. A file with a placeholder would then be refused.
-fn without_host_keys(mut machines: Vec<Value>) -> Vec<Value> {
+async fn without_host_keys(
+    context: &Context,
+    mut machines: Vec<Value>,
+) -> Result<Vec<Value>, Error> {
+    let declared = search("params", None).query("fields", format!("name,{OWNED_BY}"));
+    let declared = match pages(context, declared, None).await {
+        Err(Error::Api(
+            ClientError::OlderNode(_)
+            | ClientError::Problem {
+                status: 400..=422, ..
+            },
+        )) => Vec::new(),
+        declared => declared?,
+    };
+    // The param of the pack has a prefix if the site has one with its name.
+    let of_packs = declared.iter().filter(|param| param[OWNED_BY].is_string());
+    let names = of_packs.filter_map(|param| param["name"].as_str());
+    let names = Vec::from_iter(names.filter(|name| name.ends_with(DISKLESS_HOST_KEY)));
     for machine in &mut machines {
         if let Some(params) = machine.get_mut("params").and_then(Value::as_object_mut) {
-            params.retain(|name, value| name != DISKLESS_HOST_KEY || *value != HIDDEN);
+            params.retain(|name, value| !names.contains(&name.as_str()) || *value != HIDDEN);
         }
     }
-    machines
+    Ok(machines)
 }
 
 /// The user data of an install is a secret without a declaration. A value in place of its placeholder would be stored unencrypted.

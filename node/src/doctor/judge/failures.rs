@@ -88,7 +88,7 @@ const NEXT_RELEASE: FailureKind = FailureKind {
     one: "the release of machine `NAME` would fail",
     several: "releases would fail",
     meaning: "such a machine stays out of its pool once its holder has released it",
-    next: "do what this finding says, then check with `muster machines release NAME --dry-run`",
+    next: "fix the cause, then check with `muster machines release NAME --dry-run`",
 };
 
 pub fn findings(facts: &Machines) -> Vec<Finding> {

@@ -276,10 +276,11 @@ impl State {
         mut sighting: DiscoveryReport,
         seen_at: Timestamp,
     ) -> Result<(), Rejection> {
-        let mut changes = Vec::new();
+        let (mut changes, mut has_old_disks) = (Vec::new(), false);
         if let Some(known) = self.inventory(machine).cloned() {
             sighting = known.with_links(sighting);
-            if self.hides_disk(machine, &known.sighting.hardware, &sighting.hardware) {
+            has_old_disks = self.hides_disk(machine, &known.sighting.hardware, &sighting.hardware);
+            if has_old_disks {
                 let disks = &known.sighting.hardware.disks;
                 sighting.hardware.disks.clone_from(disks);
             }
@@ -315,7 +316,7 @@ impl State {
             RowKey::Inventory(machine),
             Some(Row::Inventory(Arc::new(inventory))),
         );
-        self.note_inventory(machine);
+        self.note_inventory(machine, has_old_disks);
         self.changed(context, Action::Updated, Subject::Hardware(machine));
         if self.supports(Feature::TakeOverSteps) {
             self.follow_order(context, machine);

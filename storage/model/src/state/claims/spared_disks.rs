@@ -212,8 +212,8 @@ impl State {
     ) -> Option<String> {
         if disks.has_changed_volumes {
             return Some(format!(
-                "the RAID volumes of machine `{0}` that are newer than its inventory; run `muster machines boot {0} --bootenv \
-                 discovery --power` first",
+                "the RAID volumes of machine `{}` that are newer than its inventory; when nobody uses the machine, withdraw it, \
+                 boot it into `discovery`, and offer it again",
                 machine.name
             ));
         }

@@ -335,14 +335,14 @@ impl State {
         }
     }
 
-    /// A machine has got a new inventory.
-    pub(in crate::state) fn note_inventory(&mut self, machine: Uuid) {
+    /// A machine has got a new inventory. With `has_old_disks`, the disks of its report were not taken.
+    pub(in crate::state) fn note_inventory(&mut self, machine: Uuid, has_old_disks: bool) {
         // That is how an operator says that missing disks are gone for good.
         let is_serviced = self.maintenance(machine).is_some() && self.claim_of(machine).is_none();
         let order = self.power(machine).and_then(|power| power.open_order());
         let may_change_volumes = order.is_some_and(|order| order.action == PowerAction::Raid);
         self.change_disks(machine, |lifecycle, hardware| {
-            lifecycle.has_changed_volumes &= may_change_volumes;
+            lifecycle.has_changed_volumes &= may_change_volumes || has_old_disks;
             if let Some(hardware) = hardware {
                 lifecycle.follow_inventory(hardware, is_serviced);
             }

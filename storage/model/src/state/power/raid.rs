@@ -37,11 +37,16 @@ impl State {
 
     fn has_unnamed_data(&self, machine: Uuid) -> bool {
         let serials = self.disks_with_data(machine);
-        let runs_unseen =
-            self.last_diskless_os(machine).is_some() && self.hardware(machine).is_none();
-        runs_unseen
+        self.writes_unseen(machine) && self.hardware(machine).is_none()
             || self.has_used_disks(machine)
                 && (serials.is_empty() || serials.iter().any(String::is_empty))
+    }
+
+    /// Whether a holder or a diskless OS has the machine. Muster does not see which disks these write.
+    fn writes_unseen(&self, machine: Uuid) -> bool {
+        let pooled = self.pooled(machine);
+        pooled.is_some_and(|pooled| pooled.is_held() && pooled.handover.is_none())
+            || self.last_diskless_os(machine).is_some()
     }
 
     fn has_used_disks(&self, machine: Uuid) -> bool {
@@ -54,11 +59,11 @@ impl State {
     fn disks_with_data(&self, machine: Uuid) -> Vec<String> {
         let (lifecycle, hardware) = (self.lifecycle(machine), self.hardware(machine));
         let is_installed = self.has_used_disks(machine);
-        let is_diskless = self.last_diskless_os(machine).is_some();
+        let is_unseen = self.writes_unseen(machine);
         let used = lifecycle.used_disks(hardware, &[]);
         let disks = hardware.into_iter().flat_map(|hardware| &hardware.disks);
         let with_data = disks
-            .filter(|disk| !disk.blank || is_diskless || is_installed && used.contains(disk.key()));
+            .filter(|disk| !disk.blank || is_unseen || is_installed && used.contains(disk.key()));
         with_data.map(|disk| disk.serial.clone()).collect()
     }
 
@@ -93,7 +98,7 @@ impl State {
         let owner = self.named_machine(machine)?;
         let obstacle = self
             .why_volumes_are_kept(owner, &doubted)
-            .or_else(|| self.why_release_needs_volumes(owner, &doubted));
+            .or_else(|| self.why_release_needs_volumes(owner));
         if let Some(why) = obstacle {
             return Err(invalid(RAID_PARAM, &why));
         }
@@ -142,14 +147,12 @@ impl State {
     }
 
     /// A release erases volumes. The drives of a deleted one would keep the holder's data.
-    fn why_release_needs_volumes(&self, machine: &Machine, serials: &[String]) -> Option<String> {
+    fn why_release_needs_volumes(&self, machine: &Machine) -> Option<String> {
         let pool = self.pool_that_erases(machine)?;
-        self.pooled(machine.uuid)
-            .filter(|pooled| pooled.phase != PoolPhase::Free)?;
-        let lifecycle = self.lifecycle(machine.uuid);
-        let may_have_data =
-            serials.is_empty() || !serials.iter().all(|serial| lifecycle.is_erased(serial));
-        may_have_data.then(|| {
+        let pooled = self.pooled(machine.uuid)?;
+        let awaits_erase =
+            pooled.is_held() || pooled.phase != PoolPhase::Free && !pooled.is_withdrawn;
+        awaits_erase.then(|| {
             format!(
                 "a deleted volume would leave the data of a holder on its drives, so nothing was changed; release the machine \
                  first, or run `muster pools patch {} -p 'allow_unerased_disks: true'`",

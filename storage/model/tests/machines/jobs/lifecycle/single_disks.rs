@@ -185,6 +185,26 @@ fn a_volume_is_kept_also_if_no_install_has_recorded_it() {
 }
 
 #[test]
+fn a_holder_may_have_used_any_volume_or_drive() {
+    let mut world = lab(&json!({"raid-volumes": []}));
+    world.run(claim("a", 1));
+    let change = world
+        .state
+        .raid_change(world.state.machine("m1").unwrap(), false);
+    assert!(change.unwrap().disks_with_data.contains(&"DATA".to_owned()));
+    let by = start_raid(&mut world);
+    world.refuses(erases(by, "DATA"), "release the machine first");
+
+    let note = ChangeNote::SendsVolumeChange(1);
+    world.run(PowerCommand::Note { by, note });
+    world.run(power::report(by, PowerPhase::Done));
+    // The disks of this report are not taken, because one is missing.
+    world.report_disks(&["DISK1"]);
+    world.run(release("a"));
+    has(world.status("m1"), "newer than its inventory");
+}
+
+#[test]
 fn a_claim_after_a_change_of_volumes_needs_a_new_inventory() {
     let mut world = lab(&json!({}));
     let by = start_raid(&mut world);
