@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use anyhow::{Context, Result, ensure};
+use dhcproto::v4::MessageType;
 use muster_chaos::clients::dhcp::{Client, Port};
 use muster_chaos::clients::ethernet::mac_text;
 use muster_chaos::faults::network;
@@ -88,12 +89,15 @@ fn boot(
     let hush: Vec<_> = (1..3)
         .map(|node| network::silence_dhcp(cluster.node(node).host()))
         .collect::<Result<_>>()?;
-    let address = port.bind(client)?.address().to_string();
-    drop(hush);
-    // Nodes need up to a second to learn what one of them saw. Real firmware never loads its kernel that fast.
+    let offer = port.retransmit_until(&client.discover(), MessageType::Offer)?;
+    // A node notes an offer after it has sent it, and the others learn of that within a second. Real firmware never goes
+    // on that fast.
     for node in cluster.nodes() {
         wait_known(node, "offered", boots)?;
     }
+    let ack = port.retransmit_until(&client.select(&offer)?, MessageType::Ack)?;
+    let address = ack.address().to_string();
+    drop(hush);
     let own = format!("{address}/24");
     machine.run("ip", &["address", "replace", &own, "dev", "eth0"])?;
     let fetch = |url: &str| curl(machine, &["--interface", &address, "--output", "-", url]);
