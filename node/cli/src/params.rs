@@ -15,7 +15,7 @@ use muster_types::objects::{CREATE_OBJECT, Item, ObjectBody, PATCH_OBJECT, Patch
 use serde_json::{Value, json};
 
 use crate::requests::forced;
-use crate::resource::{Look, Mode, Verb, stored};
+use crate::resource::{Look, Mode, Verb, search, stored};
 use crate::{Context, Error, content, requests};
 use given::Given;
 use muster_content::Catalog;
@@ -113,6 +113,33 @@ pub async fn read_for_order(
     Given::file_or_prompt(file).read(name, &schema)
 }
 
+/// What stands for the declaration of the param `user-data`. Up to 0.7.0 a file became a YAML value, and a site's own template
+/// may rely on that.
+async fn user_data_declaration(context: &Context) -> Result<Value, Error> {
+    let call = search("templates", None).query("fields", "name,contents,owned_by");
+    let templates = match requests::pages(context, call, None).await {
+        Err(Error::Api(ClientError::Problem { status: 403, .. })) => Vec::new(),
+        templates => templates?,
+    };
+    let reads_it = |template: &&Value| {
+        let text = template["contents"].as_str().unwrap_or_default();
+        template["owned_by"].is_null()
+            && (text.contains(r#"["user-data"]"#) || text.contains("['user-data']"))
+    };
+    let Some(name) = templates
+        .iter()
+        .find(reads_it)
+        .and_then(|template| template["name"].as_str())
+    else {
+        return Ok(Value::Null);
+    };
+    eprintln!(
+        "muster: warning: your template `{name}` reads this param, so a cloud-config is stored as a map, which no built-in OS takes; \
+         to store a text, declare the param with `schema: {{type: string}}`"
+    );
+    Ok(json!({"schema": {}}))
+}
+
 /// What is typed at a prompt must not be stored or shown as plain text.
 fn check_secure(name: &str, declaration: &Value) -> Result<(), Error> {
     match declaration["secure"] == true {
@@ -184,7 +211,7 @@ impl Place {
                     "muster: this user data is not stored as a secret; that of `muster machines install --user-data-file` is"
                 );
             }
-            return Ok(Value::Null);
+            return user_data_declaration(context).await;
         }
         if [BIOS_PARAM, RAID_PARAM].contains(&self.name.as_str()) {
             return Ok(Value::Null);

@@ -107,6 +107,12 @@ fn params_set_takes_user_data_as_a_text_and_other_files_as_yaml() {
     rack.desk
         .done("params set user-data -f own.yaml --machine web1");
     assert_eq!(stored()["owner"], "ana");
+
+    Operator::of(&rack.site.dir)
+        .apply(r#"{kind: template, name: own, contents: "{{ params['user-data'].runcmd[0] }}"}"#);
+    let set = "params set user-data -f data.yaml --machine web1";
+    rack.desk.check(set, 0, "stored as a map");
+    rack.desk.check("render web1 own", 0, "echo hunter2");
 }
 
 #[test]
