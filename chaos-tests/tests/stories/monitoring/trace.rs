@@ -96,6 +96,10 @@ fn boot(
         wait_known(node, "offered", boots)?;
     }
     let ack = port.retransmit_until(&client.select(&offer)?, MessageType::Ack)?;
+    ensure!(
+        ack.address() == offer.address(),
+        "another address was given"
+    );
     let address = ack.address().to_string();
     drop(hush);
     let own = format!("{address}/24");
