@@ -21,8 +21,8 @@ use muster_storage::model::{
     Fact, HIDDEN, InstallPhase, Lease, Mac, Object, ObjectKind, Record, Step,
 };
 use muster_types::fields::{
-    ADDRESSES6, BOOTENV_BY_JOB, DISK, DISKLESS, DISKS, HARDWARE, HOST_KEYS, INSTALL, OWNED_BY,
-    STATUS, STATUS_FLAG,
+    ADDRESSES6, BOOTENV_BY_JOB, CONFIGURED_BOOTENV, DISK, DISKLESS, DISKS, HARDWARE, HOST_KEYS,
+    INSTALL, OWNED_BY, STATUS, STATUS_FLAG,
 };
 use muster_types::leases;
 use muster_types::machines::BootStep;
@@ -91,7 +91,7 @@ pub fn field(rights: &Rights, target: &Target<'_>, name: &str) -> bool {
         (Scope::MACHINES, DISKS) => may(HARDWARE) && field(rights, target, DISK),
         (Scope::MACHINES, STATUS_FLAG) => view::FLAG_SOURCES.into_iter().any(may),
         (Scope::MACHINES, ADDRESSES6) => may("address"),
-        (Scope::MACHINES, BOOTENV_BY_JOB) => may("bootenv"),
+        (Scope::MACHINES, BOOTENV_BY_JOB | CONFIGURED_BOOTENV) => may("bootenv"),
         (Scope::MACHINES, muster_types::liveness::AGENT) => may(muster_storage::access::JOBS),
         _ => may(name),
     }

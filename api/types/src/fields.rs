@@ -65,6 +65,9 @@ pub const IN_USE: &str = "in_use";
 /// Whether a machine has its bootenv from a job.
 pub const BOOTENV_BY_JOB: &str = "bootenv_by_job";
 
+/// The bootenv that an export gives a machine.
+pub const CONFIGURED_BOOTENV: &str = "configured_bootenv";
+
 /// Where a machine stands.
 pub const STATUS: &str = "status";
 
@@ -97,7 +100,7 @@ pub const RETIRED: &str = "retired";
 
 /// Fields of a machine that follow from its leases, its install and what it reports. Answers have them only on request,
 /// so that they neither change an ETag nor get into a file.
-pub const DERIVED: [(&str, &str); 19] = [
+pub const DERIVED: [(&str, &str); 20] = [
     (
         "address",
         "The address that its name stands for: a leased one, or else a reserved one",
@@ -128,6 +131,10 @@ pub const DERIVED: [(&str, &str); 19] = [
     (
         BOOTENV_BY_JOB,
         "Whether a step `boot` of its job or its release, or a diskless claim, has set its bootenv, which is then not configuration",
+    ),
+    (
+        CONFIGURED_BOOTENV,
+        "The bootenv that an export gives it: `local` if an install, a job or a claim has set the present one, but its own diskless one during a job",
     ),
     (STATUS, "Where it stands. Later versions may add values"),
     (STATUS_REASON, "Why it has its status, for people"),

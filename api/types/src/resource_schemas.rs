@@ -60,6 +60,7 @@ pub fn searchable(resource: Resource) -> Value {
         let of_uses = [
             json!({"type": "array", "items": {"type": "string"}, "examples": [["free in pool `ci`"]]}),
             json!({"type": "boolean"}),
+            json!({"type": "string", "examples": ["local"]}),
         ];
         let of_lifecycle = [
             json!({"type": "string", "enum": MachineStatus::ALL.map(MachineStatus::word), "examples": ["installed"]}),

@@ -191,6 +191,34 @@ fn an_export_gives_a_purpose_only_to_a_machine_that_it_creates() {
 }
 
 #[test]
+fn an_export_during_a_job_has_the_diskless_bootenv_of_a_machine() {
+    let (user, _site) = logged_in();
+    let objects = "\
+- {kind: bootenv, name: os, kernel: vmlinuz, diskless: true}
+- {kind: bootenv, name: ram, kernel: vmlinuz}
+- {kind: workflow, name: look, steps: [{boot: ram}, {boot: os}]}
+- {kind: machine, name: m1, macs: ['52:54:00:00:07:01']}
+- {kind: machine, name: m2, macs: ['52:54:00:00:07:02']}
+";
+    fs::write(user.path("site.yaml"), objects).unwrap();
+    fs::write(user.path("vmlinuz"), "kernel").unwrap();
+    user.done("artifacts upload vmlinuz --path vmlinuz");
+    user.done("artifacts upload vmlinuz --path muster/agent-x86_64");
+    user.done("apply -f site.yaml");
+    user.done("params set install-agent true --force");
+    user.done("machines boot m1 --bootenv os");
+    let export = || user.command("export").output().unwrap().stdout;
+    let before = String::from_utf8(export()).unwrap();
+    user.done("run look m1 m2 --yes");
+    user.check("machines list --where bootenv=ram", 0, "m1");
+    assert_eq!(String::from_utf8(export()).unwrap(), before);
+
+    fs::write(user.path("exported.yaml"), before).unwrap();
+    user.done("apply -f exported.yaml");
+    user.check("machines list --where bootenv=ram", 0, "m1");
+}
+
+#[test]
 fn a_role_that_lists_the_released_tasks_of_a_workflow_still_runs_it() {
     let (user, site) = with_kubernetes();
     user.done("machines label m1 kubernetes=prod kubernetes-role=control-plane");

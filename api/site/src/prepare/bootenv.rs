@@ -65,7 +65,8 @@ fn settle_with_job(
     said: &str,
     before: Option<&AppliedBootenv>,
 ) -> Result<Settled, Problem> {
-    let is_new = said != LOCAL && before.is_none_or(|before| before.said != said);
+    let is_new = ![LOCAL, state.configured_bootenv(machine)].contains(&said)
+        && before.is_none_or(|before| before.said != said);
     if let Some(Run { job, name, .. }) = state.open_run(machine.uuid).filter(|_| is_new) {
         let detail = format!(
             "job {job} has set machine `{name}` to bootenv `{}`, and a change to `{said}` would undo that step; wait until \

@@ -85,6 +85,7 @@ impl Field {
                     | fields::HARDWARE
                     | fields::IN_USE
                     | fields::BOOTENV_BY_JOB
+                    | fields::CONFIGURED_BOOTENV
                     | fields::STATUS
                     | fields::STATUS_REASON
                     | fields::STATUS_FLAG
@@ -338,6 +339,7 @@ fn of_machine(state: &State, machine: &Machine, name: &str) -> Option<Value> {
                 .collect(),
         ),
         fields::BOOTENV_BY_JOB => Some(state.has_bootenv_by_job(machine).into()),
+        fields::CONFIGURED_BOOTENV => Some(state.configured_bootenv(machine).into()),
         "phase" => state
             .install(uuid)
             .and_then(|install| match install.is_suspended() {

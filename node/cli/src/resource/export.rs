@@ -1,6 +1,6 @@
 //! `muster export`: all objects as files that `muster apply` takes, also on an empty cluster.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::io::{self, Read as _};
 use std::path::Path;
@@ -11,7 +11,8 @@ use muster_input::{PASSWORD_HASH, secrets};
 use muster_model::{Command, DISKLESS_HOST_KEY, HIDDEN, LOCAL, ObjectKind, Role, User};
 use muster_types::access::WHOAMI;
 use muster_types::fields::{
-    ADDED, BOOTENV_BY_JOB, CLAIM, INSTALL, LOCKED, MAINTENANCE, OWNED_BY, PARTIAL, RETIRED,
+    ADDED, BOOTENV_BY_JOB, CLAIM, CONFIGURED_BOOTENV, INSTALL, LOCKED, MAINTENANCE, OWNED_BY,
+    PARTIAL, RETIRED,
 };
 use serde_json::{Map, Value, json};
 
@@ -221,49 +222,57 @@ async fn out_of_service(context: &Context) -> Vec<Value> {
     pages(context, call, None).await.unwrap_or_default()
 }
 
-/// Sets the bootenv to `local` where a step of a job has set it, as for an install.
+/// Takes back what steps of jobs have done to the bootenvs, as for an install.
 async fn without_bootenvs_of_jobs(
     context: &Context,
     mut machines: Vec<Value>,
 ) -> Result<Vec<Value>, Error> {
-    let boots_other = |machine: &Value| {
-        machine["bootenv"]
-            .as_str()
-            .is_some_and(|bootenv| bootenv != LOCAL)
-    };
-    if !machines.iter().any(boots_other) {
+    let Some(configured) = configured_bootenvs(context).await? else {
         return Ok(machines);
-    }
-    // Asked this way round, it is also right for a job that has ended since the list was read.
-    let condition = format!("bootenv!={LOCAL} and not {BOOTENV_BY_JOB}");
-    let call = search("machines", Some(&condition)).query("fields", "name");
-    let configured = match pages(context, call, None).await {
-        // Nodes up to 0.5.0 do not know the field.
-        Err(Error::Api(
-            ClientError::OlderNode(_)
-            | ClientError::Problem {
-                status: 400 | 403 | 422,
-                ..
-            },
-        )) => {
-            return Ok(machines);
-        }
-        found => found?,
     };
-    let configured = BTreeSet::from_iter(
-        configured
-            .iter()
-            .filter_map(|machine| machine["name"].as_str()),
-    );
-    for machine in machines.iter_mut().filter(|machine| boots_other(machine)) {
-        if !machine["name"]
+    for machine in &mut machines {
+        let own = machine["name"]
             .as_str()
-            .is_some_and(|name| configured.contains(name))
-        {
-            machine["bootenv"] = LOCAL.into();
+            .and_then(|name| configured.get(name));
+        if let Some(bootenv) = machine.get_mut("bootenv") {
+            *bootenv = own.cloned().unwrap_or(LOCAL.into());
         }
     }
     Ok(machines)
+}
+
+/// The bootenvs other than `local`, by the name of the machine. Asked this way round, it is also right for a job that has
+/// ended since the machines were read. None if the node is of 0.5.0 or older, or the user may not search by bootenv.
+async fn configured_bootenvs(context: &Context) -> Result<Option<BTreeMap<String, Value>>, Error> {
+    let questions = [
+        (CONFIGURED_BOOTENV, format!("{CONFIGURED_BOOTENV}!={LOCAL}")),
+        // For nodes of 0.6.0 and 0.7.0.
+        (
+            "bootenv",
+            format!("bootenv!={LOCAL} and not {BOOTENV_BY_JOB}"),
+        ),
+    ];
+    for (field, condition) in questions {
+        let call = search("machines", Some(&condition)).query("fields", format!("name,{field}"));
+        let found = match pages(context, call, None).await {
+            Err(Error::Api(
+                ClientError::OlderNode(_)
+                | ClientError::Problem {
+                    status: 400 | 403 | 422,
+                    ..
+                },
+            )) => continue,
+            found => found?,
+        };
+        let by_name = found.iter().filter_map(|machine| {
+            Some((
+                machine["name"].as_str()?.to_owned(),
+                machine.get(field)?.clone(),
+            ))
+        });
+        return Ok(Some(by_name.collect()));
+    }
+    Ok(None)
 }
 
 /// Other objects come with content, with every cluster, or when a person signs on.

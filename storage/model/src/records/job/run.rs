@@ -66,6 +66,9 @@ pub struct Run {
     /// Set if it does the steps of `always` after a failure or a cancel, or has done them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub failure: Option<Failure>,
+    /// The diskless bootenv that the machine was configured with before a step `boot`. Since schema 9.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub diskless_bootenv: Option<String>,
 }
 
 /// A failure or a cancel after which a machine does the steps of `always`.

@@ -6,7 +6,7 @@ use crate::command::Rejection;
 use crate::state::DISCOVERY;
 use crate::state::table::{Context, State};
 use crate::{
-    BmcChange, Bootenv, Feature, InstallPhase, Job, Machine, PowerPhase, Run, RunPhase,
+    BmcChange, Bootenv, Feature, InstallPhase, Job, LOCAL, Machine, PowerPhase, Run, RunPhase,
     StepOutcome, Work,
 };
 
@@ -21,8 +21,7 @@ impl State {
         if self.is_diskless_by_claim(machine) {
             return true;
         }
-        let release = || Some(&**self.run_of(pooled?.job?, machine.uuid)?);
-        let run = self.open_runs_of(machine.uuid).next().or_else(release);
+        let run = self.run_that_boots(machine.uuid);
         let Some((run, (job, _))) = run.and_then(|run| Some((run, self.job(run.job)?))) else {
             return false;
         };
@@ -38,6 +37,39 @@ impl State {
             matches!(&step.work, Work::Boot(bootenv) if *bootenv == machine.bootenv)
                 && has_begun(number)
         })
+    }
+
+    /// The bootenv that belongs in a file: the machine's own, without the change of an install, a job or a claim.
+    pub fn configured_bootenv<'a>(&'a self, machine: &'a Machine) -> &'a str {
+        if self.active_install(machine.uuid).is_some() {
+            return LOCAL;
+        }
+        if !self.has_bootenv_by_job(machine) {
+            return &machine.bootenv;
+        }
+        self.run_that_boots(machine.uuid)
+            .and_then(|run| run.diskless_bootenv.as_deref())
+            .filter(|bootenv| self.is_diskless(bootenv))
+            .unwrap_or(LOCAL)
+    }
+
+    /// The run of the job that a machine is in, or else of its last release.
+    fn run_that_boots(&self, machine: Uuid) -> Option<&Run> {
+        let release = || Some(&**self.run_of(self.pooled(machine)?.job?, machine)?);
+        self.open_runs_of(machine).next().or_else(release)
+    }
+
+    /// Notes the bootenv that a step `boot` is about to replace.
+    fn remember_bootenv(&self, run: &mut Run) {
+        let Some(machine) = self.machine_with_uuid(run.machine) else {
+            return;
+        };
+        if self.supports(Feature::JobSlots) && run.former_bootenv.is_none() {
+            run.former_bootenv = Some(machine.bootenv.clone());
+        }
+        if !self.has_bootenv_by_job(machine) {
+            run.diskless_bootenv = Some(machine.bootenv.clone()).filter(|it| self.is_diskless(it));
+        }
     }
 
     /// Orders the install and the power that a step needs. Says whether it has ordered either.
@@ -88,10 +120,7 @@ impl State {
                 job.power_action(run.step)
             }
             Some(Work::Boot(bootenv)) => {
-                if self.supports(Feature::JobSlots) && run.former_bootenv.is_none() {
-                    let machine = self.machine_with_uuid(run.machine);
-                    run.former_bootenv = machine.map(|it| it.bootenv.clone());
-                }
+                self.remember_bootenv(run);
                 self.set_bootenv(context, run.machine, bootenv);
                 job.power_action(run.step)
             }

@@ -363,6 +363,7 @@ fn new_run(job: &Job, machine: &Machine) -> Run {
         delegate: None,
         tried: BTreeSet::new(),
         former_bootenv: None,
+        diskless_bootenv: None,
         failure: None,
     }
 }
