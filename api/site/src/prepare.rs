@@ -12,6 +12,7 @@ mod dhcp;
 mod digests;
 mod impact;
 mod install_params;
+mod kept_disks;
 mod newer_params;
 mod param_typos;
 mod ratcheting;

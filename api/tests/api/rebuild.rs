@@ -39,6 +39,12 @@ async fn inputs_that_are_left_out_stay_unless_all_are_replaced() {
         let rebuilt = api.post(REBUILD, &request).await.expect(200).json();
         assert_eq!(rebuilt["id"], claim["id"]);
         assert_eq!(inputs(&api).await, expected);
+        let warnings = rebuilt["warnings"].to_string();
+        assert_eq!(
+            warnings.contains("secret `user-data`"),
+            expected == "- -",
+            "{warnings}"
+        );
         assert_eq!(
             api.names("status=pending and claim.holder=db").await,
             "m1 m2"

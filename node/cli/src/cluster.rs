@@ -132,8 +132,8 @@ pub enum ClusterCommand {
     CorrectTime,
     /// Let a cluster that was restored or recovered power machines on and off, and apply rules again.
     ///
-    /// First make sure that no node of the old cluster is running. Zones that publish then remove the names of all hosts
-    /// without a lease or a reservation from your DNS server, so let clients renew their leases before.
+    /// First make sure that no node of the old cluster is running. Zones that publish then remove the names that the
+    /// cluster lacks from your DNS server; those of DHCP clients stay until one lease time after the restore.
     Resume,
     /// Make a node fail on purpose, and measure how clients are affected.
     #[command(subcommand)]

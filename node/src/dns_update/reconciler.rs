@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use hickory_proto::op::ResponseCode;
 use hickory_proto::rr::Name;
+use muster_storage::model::Pool;
 use muster_storage::state::DnsKey;
 use rand::seq::IndexedRandom as _;
 use tokio::time::Instant;
@@ -38,6 +39,8 @@ pub struct Reconciler {
     pub queue: Queue,
     owner: Owner,
     ttl: u32,
+    /// The pools whose clients may not have renewed their leases since a restore.
+    unknown_leases: Vec<Pool>,
     /// The apex of the server's zone for each domain that has been asked for. None if it has none.
     apexes: BTreeMap<Name, Option<Name>>,
     /// By their apexes.
@@ -58,12 +61,13 @@ enum NameStanding {
 }
 
 impl Reconciler {
-    pub fn new(connection: Connection, owner: Owner, ttl: u32) -> Self {
+    pub fn new(connection: Connection, owner: Owner, ttl: u32, unknown_leases: Vec<Pool>) -> Self {
         Self {
             connection,
             queue: Queue::default(),
             owner,
             ttl,
+            unknown_leases,
             apexes: BTreeMap::new(),
             zones: BTreeMap::new(),
             homeless: BTreeMap::new(),
@@ -203,6 +207,9 @@ impl Reconciler {
     /// The records that a key with this marker should have. An address gets no PTR record to a name that Muster could
     /// not publish, and keeps one that may still be right.
     fn target(&self, key: &DnsKey, marker: Option<&Marker>, wanted: &Wanted) -> Records {
+        if let Some(marker) = marker.filter(|marker| self.awaits_renewal(key, marker, wanted)) {
+            return marker.records.clone();
+        }
         let records = wanted.get(key).cloned().unwrap_or_default();
         let (DnsKey::Address(address), Some(name)) = (key, ptr_target(&records)) else {
             return records;
@@ -218,6 +225,21 @@ impl Reconciler {
         let present = marker.map(|marker| marker.records.clone());
         let kept = present.filter(|present| ptr_target(present).is_some_and(may_be_right));
         kept.unwrap_or_default()
+    }
+
+    /// Whether the records of an unwanted key may be those of a client whose lease the restored cluster does not know yet.
+    fn awaits_renewal(&self, key: &DnsKey, marker: &Marker, wanted: &Wanted) -> bool {
+        let may_be_leased = |address: IpAddr| {
+            let mut pools = self.unknown_leases.iter();
+            matches!(address, IpAddr::V4(address) if pools.any(|pool| pool.contains(address)))
+                && !wanted.has_name_for(address)
+        };
+        let is_unwanted = wanted.get(key).is_none() && !wanted.withdraws(key);
+        is_unwanted
+            && match key {
+                DnsKey::Name(_) => addresses(&marker.records).any(may_be_leased),
+                DnsKey::Address(address) => may_be_leased(*address),
+            }
     }
 
     fn standing_of(&self, name: &DnsKey, address: IpAddr, wanted: &Wanted) -> NameStanding {
@@ -388,6 +410,10 @@ impl Reconciler {
         {
             self.queue
                 .extend(addresses(&former.records).map(DnsKey::Address));
+            // A name that was kept for a renewal must go when its address has another one.
+            if !self.unknown_leases.is_empty() {
+                self.queue.extend(ptr_target(&former.records));
+            }
         }
         self.queue.extend(wanted.addresses_of(key));
         if let Some(zone) = self.zones.get_mut(apex) {

@@ -70,6 +70,11 @@ impl Wanted {
         self.records.get(key).filter(|_| !self.withdraws(key))
     }
 
+    /// Whether a host with a name has this address, whatever the mode.
+    pub fn has_name_for(&self, address: IpAddr) -> bool {
+        self.records.contains_key(&DnsKey::Address(address))
+    }
+
     /// Whether the mode allows a key no records.
     pub fn withdraws(&self, key: &DnsKey) -> bool {
         matches!(

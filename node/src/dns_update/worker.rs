@@ -9,7 +9,7 @@ use muster_client::guard;
 use muster_raft::Cluster;
 use muster_site::prepare;
 use muster_storage::State;
-use muster_storage::model::{Object, Subnet, Subnet6, Zone};
+use muster_storage::model::{Object, Pool, Subnet, Subnet6, Zone};
 use muster_storage::state::DnsKey;
 use tokio::time::{Instant, sleep};
 
@@ -33,7 +33,12 @@ const DOMAINS_PER_SUBNET_MAX: usize = 256;
 const DOMAINS_MAX: usize = 4096;
 
 /// Publishes a zone until the task is aborted.
-pub async fn run(cluster: Cluster, settings: Zone, status: SharedStatus) {
+pub async fn run(
+    cluster: Cluster,
+    settings: Zone,
+    unknown_leases: Vec<Pool>,
+    status: SharedStatus,
+) {
     let connection = loop {
         // A new leader may not have applied all entries yet, and would remove the newest names.
         if cluster.read_linear(|_| ()).await.is_ok() {
@@ -49,7 +54,7 @@ pub async fn run(cluster: Cluster, settings: Zone, status: SharedStatus) {
         sleep(RETRY_MIN).await;
     };
     let owner = owner_for(&cluster, &settings);
-    let mut reconciler = Reconciler::new(connection, owner, settings.ttl());
+    let mut reconciler = Reconciler::new(connection, owner, settings.ttl(), unknown_leases);
     let starts = cluster.read(|state| starting_points(state, &settings.name));
     reconciler.queue.extend(starts);
     let mut reader = Reader::new(cluster, settings.name.clone(), status.clone());

@@ -55,6 +55,8 @@ pub struct Machines {
     pub stalled: Vec<String>,
     /// The claimed machines whose release would leave out a disk, each with the reason.
     pub failing_releases: Vec<(String, String)>,
+    /// The claimed machines whose release is safe only if a site's installer has followed `install-disk`, each with what to do.
+    pub doubtful_releases: Vec<(String, String)>,
     /// The machines whose diskless OS could not start, each with the reason.
     pub failed_diskless_boots: Vec<(String, String)>,
     /// The machines whose last power action has failed within a day, each with the reason.
@@ -161,6 +163,18 @@ fn failing_releases(state: &State) -> Vec<(String, String)> {
     held.filter_map(failure)
         .take(FAILING_RELEASES_MAX)
         .collect()
+}
+
+fn doubtful_releases(state: &State) -> Vec<(String, String)> {
+    let doubt = |pooled: &Pooled| {
+        let machine = state.machine_with_uuid(pooled.machine)?;
+        let installer = state.bootenv(state.disk_summary(machine.uuid).os()?)?;
+        let param = |name: &str| state.plain_param(Some(machine), name);
+        let why = state.unconfirmed_install_disk(machine, installer, param)?;
+        Some((machine.name.clone(), why))
+    };
+    let held = state.all_pooled().filter(|pooled| pooled.is_held());
+    held.filter_map(doubt).collect()
 }
 
 fn failed_diskless_boots(state: &State) -> Vec<(String, String)> {
@@ -288,6 +302,7 @@ impl Machines {
                 .collect(),
             failed_installs: failed_installs(state),
             failing_releases: failing_releases(state),
+            doubtful_releases: doubtful_releases(state),
             failed_diskless_boots: failed_diskless_boots(state),
             stalled: stalled(state),
             failed_power_actions: failed_power_actions(state),

@@ -20,6 +20,7 @@ fn identity(id: Uuid, keyring: Vec<SealedKey>) -> state::ClusterIdentity {
         first_ca_sha256: None,
         ca_succession: String::new(),
         key_change: None,
+        restored_at: None,
         ca_key_sealed: Octets::default(),
         keyring,
     }

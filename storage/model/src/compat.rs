@@ -183,6 +183,8 @@ features! {
     ImportedRenames = 9,
     /// A bootenv can be a machine's OS. A release needs no disk to erase, and deletes the host key of such an OS.
     Diskless = 9,
+    /// A restored cluster knows the time of its restore.
+    RestoreTime = 9,
 }
 
 impl State {

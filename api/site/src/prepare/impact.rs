@@ -124,7 +124,10 @@ impl<'a> Site<'a> {
     /// Who loses something by the change of an object that is not an IPv4 subnet.
     fn hurt_by(&self, kind: ObjectKind, key: &str) -> Vec<String> {
         match kind {
-            ObjectKind::Machine => replaced_nics::of_machine(self, key),
+            ObjectKind::Machine => replaced_nics::of_machine(self, key)
+                .into_iter()
+                .chain(self.lost_bmc_password(key))
+                .collect(),
             ObjectKind::Subnet6 => ipv6::of_subnet(self, key),
             ObjectKind::Reservation => leases::of_reservation(self, key)
                 .into_iter()
@@ -151,6 +154,25 @@ impl<'a> Site<'a> {
         let names = some_of(lost.iter().map(|name| format!("`{name}`")), lost.len());
         (!lost.is_empty()).then(|| {
             format!("this removes {names}, which jobs store there; it may have the only copy")
+        })
+    }
+
+    /// A generated BMC password goes with the other secrets of a deleted machine.
+    fn lost_bmc_password(&self, key: &str) -> Option<String> {
+        let machine = self.state.get::<Machine>(key)?;
+        let is_deleted = self.after::<Machine>(key).is_none()
+            && !self.proposed.machines.contains_key(&machine.uuid);
+        let is_generated = || {
+            self.state
+                .bmc_passwords(machine)
+                .iter()
+                .any(|kept| kept.is_generated)
+        };
+        (is_deleted && is_generated() && self.rights.may(Verb::Read, &Target::machine(machine))).then(|| {
+            format!(
+                "Muster has generated the password of its BMC, and keeps that only for `deleted_secrets_days`; to save it, run \
+                 `muster machines bmc password {key} --all`"
+            )
         })
     }
 

@@ -210,7 +210,7 @@ fn new_values(
     claim: &MachineClaim,
     asked: &Rebuild,
 ) -> Result<(Values, Vec<String>), Problem> {
-    let (given, warnings) = os_inputs::read(
+    let (given, mut warnings) = os_inputs::read(
         app,
         rights,
         &asked.params,
@@ -232,6 +232,14 @@ fn new_values(
             .read(|state| values.retain(|name, _| state.disk_params().any(|kept| kept == name)));
     }
     values.extend(given);
+    // Nobody can read a secret back. Without its passphrase, an OS is installed unencrypted.
+    let removed = claim
+        .sealed
+        .keys()
+        .filter(|name| !values.contains_key(*name));
+    warnings.extend(removed.map(|name| {
+        format!("this removes the claim's secret `{name}`, so the new OS is installed without it")
+    }));
     os_inputs::check_size(&values)?;
     Ok((values, warnings))
 }

@@ -488,6 +488,51 @@ fn large_site(hosts: u32) -> (String, Vec<String>) {
 
 #[test]
 #[ignore = "needs the lab"]
+fn a_restored_cluster_keeps_the_names_of_unknown_leases_for_one_lease_time() -> Result<()> {
+    let cluster = Cluster::found(1)?;
+    with_logs(&cluster, || {
+        let mut server = DnsServer::new(cluster.lab(), DnsProduct::Bind)?;
+        let (zones, node) = ([FORWARD, REVERSE], cluster.node(0));
+        server.start("hmac-sha256", &zones.map(|zone| (zone, OPEN)))?;
+        cluster.apply(&format!("{}---\n{}", content::SUBNET, zone()))?;
+        let place = |name: &str| cluster.lab().dir().join(name).display().to_string();
+        let (file, passphrase) = (place("backup"), place("passphrase"));
+        fs::write(&passphrase, "a long passphrase\n")?;
+        node.cli(&["backup", &file, "--passphrase-file", &passphrase])?
+            .ok()?;
+
+        let port = Port::direct(&cluster.lab().host("clients", None)?)?;
+        let laptop = host("laptop", lease(&port, 1, "laptop")?);
+        let reused = lease(&port, 2, "former")?;
+        reserve(&cluster, "later", 21)?;
+        let (former, later) = (host("former", reused), host("later", [10, 77, 0, 21]));
+        expect(&server, &zones, "the names", &[&laptop, &former, &later])?;
+
+        node.stop(TIMEOUT)?;
+        fs::remove_dir_all(node.data_dir())?;
+        node.cli(&["restore", &file, "--passphrase-file", &passphrase])?
+            .ok()?;
+        node.start()?;
+        node.wait_serving(TIMEOUT)?;
+        cluster.cli(&["cluster", "resume"])?.ok()?;
+        expect(&server, &zones, "the restore", &[&laptop, &former])?;
+
+        let [.., last] = reused.octets();
+        reserve(&cluster, "next", last)?;
+        let next = host("next", reused);
+        expect(
+            &server,
+            &zones,
+            "a new name of an address",
+            &[&laptop, &next],
+        )?;
+        patch(&cluster, "subnets", "lab", "lease_secs: 1")?;
+        expect(&server, &zones, "the end of the lease time", &[&next])
+    })
+}
+
+#[test]
+#[ignore = "needs the lab"]
 fn a_restored_cluster_owns_its_records_and_sends_only_what_has_changed() -> Result<()> {
     /// Enough for a transfer of several messages.
     const HOSTS: u32 = 1000;

@@ -91,6 +91,14 @@ const NEXT_RELEASE: FailureKind = FailureKind {
     next: "fix the cause, then check with `muster machines release NAME --dry-run`",
 };
 
+const DOUBTFUL_RELEASE: FailureKind = FailureKind {
+    check: "claims",
+    one: "the release of machine `NAME` may leave data behind",
+    several: "releases may leave data behind",
+    meaning: "Muster cannot tell whether your own installer has written only to the disks of `install-disk`",
+    next: "set `takes_install_disk` of the bootenv, as this finding says",
+};
+
 pub fn findings(facts: &Machines) -> Vec<Finding> {
     let without_reason =
         |names: &[String]| Vec::from_iter(names.iter().map(|name| (name.clone(), String::new())));
@@ -104,6 +112,7 @@ pub fn findings(facts: &Machines) -> Vec<Finding> {
         CONSOLE.findings(facts.consoles.clone()),
         RELEASE.findings(facts.failed_releases.clone()),
         NEXT_RELEASE.findings(facts.failing_releases.clone()),
+        DOUBTFUL_RELEASE.findings(facts.doubtful_releases.clone()),
     ]
     .concat()
 }

@@ -18,7 +18,7 @@ pub fn findings(facts: &Machines) -> Vec<Finding> {
             "power",
             finding,
             "it powers no machine on or off, runs no job, applies no rule, and sends no DNS updates",
-            "make sure that the old cluster is gone, then run `muster cluster resume`; if zones publish names, first let clients renew their leases, or they lose their names until then",
+            "make sure that the old cluster is gone, then run `muster cluster resume`; first pause each zone that you have handed back to dhcpd or Kea since the backup",
         )
     });
     let problems = facts.problems.iter().map(|(cause, (names, first))| {

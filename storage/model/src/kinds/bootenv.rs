@@ -73,8 +73,8 @@ pub struct Bootenv {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(extend("examples" = [true]), transform = kept_by_put)]
     pub takes_layout: Option<bool>,
-    /// Whether its installer writes only to the disks of the param `install-disk`. Otherwise a release must erase all
-    /// disks that it may have taken. Default: true for the built-in OSes and copies of their packs.
+    /// Whether its installer writes only to the disks of the param `install-disk`. With `false`, a release must erase all
+    /// disks that it may have taken. Without a value, Muster assumes `true`, and warns where a release relies on that.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(extend("examples" = [true]), transform = kept_by_put)]
     pub takes_install_disk: Option<bool>,

@@ -185,12 +185,15 @@ pub struct ClusterIdentity {
     /// The digest of the first authority, once that has been replaced.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub first_ca_sha256: Option<Sha256>,
-    /// How the key of the authority follows from those of the former ones (ADR 51). Since schema 9, as is the next field.
+    /// How the key of the authority follows from those of the former ones (ADR 51). Since schema 9, as are the next fields.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub ca_succession: String,
     /// The last time that old keys or the old authority were dropped.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub key_change: Option<KeyChange>,
+    /// When a restore or a recovery has created the cluster.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub restored_at: Option<Timestamp>,
 }
 
 /// The end of a rotation. Earlier backups would bring back the keys that it has dropped.

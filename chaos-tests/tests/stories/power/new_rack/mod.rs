@@ -176,6 +176,12 @@ fn a_volume_with_data_goes_only_with_erase() -> Result<()> {
         ensure!(server.count("DeleteVolume") == 2);
         let machine: Value = machines("get r7-01")?.json()?;
         ensure!(machine["status"] != "installed", "{machine:#}");
+
+        let deletion = machines("delete r7-01 --dry-run")?.ok()?;
+        ensure!(
+            deletion.stderr.contains("bmc password r7-01"),
+            "{deletion:?}"
+        );
         Ok(())
     })
 }

@@ -42,13 +42,27 @@ impl State {
         findings.errors.extend(self.unread_layout(bootenv, param));
         findings.errors.extend(self.unread_unlock(bootenv, param));
         self.check_layout(machine, bootenv, param, &mut findings);
-        findings
-            .errors
-            .extend(self.spared_after_install(machine, bootenv, param));
+        match self.spared_after_install(machine, bootenv, param) {
+            Some(why) => findings.errors.push(why),
+            None => findings
+                .warnings
+                .extend(self.unconfirmed_install_disk(machine, bootenv, param)),
+        }
+        let erased = self.erased_kept_disks(machine, bootenv, param);
         findings
             .warnings
-            .extend(self.erased_kept_disks(machine, bootenv, param));
+            .extend(erased.map(|what| format!("this install {what}")));
         findings
+    }
+
+    /// A warning if a machine's pending install erases kept disks. Its params may have changed since the request.
+    pub fn pending_loss_of_kept_disks(&self, machine: &Machine) -> Option<String> {
+        let install = self
+            .active_install(machine.uuid)
+            .filter(|install| !install.is_suspended())?;
+        let param = |name: &str| self.plain_param(Some(machine), name);
+        let what = self.erased_kept_disks(machine, self.bootenv(&install.bootenv)?, param)?;
+        Some(format!("its pending install {what}"))
     }
 
     /// Whether a bootenv follows a storage layout on this machine. None if it does not say.
@@ -162,7 +176,7 @@ impl State {
         };
         (!kept.is_empty()).then(|| {
             format!(
-                "this install {verb} disk {named}, whose data a storage layout has kept; check its disks with `muster machines storage {}`",
+                "{verb} disk {named}, whose data a storage layout has kept; check its disks with `muster machines storage {}`",
                 machine.name
             )
         })

@@ -78,13 +78,30 @@ impl State {
         let os = DiskState::new(DiskContents::Os, Some(&bootenv.name), self.time());
         let targets = self.install_disks(machine, bootenv, param);
         self.finish_install_on(&mut after, targets.as_ref(), &os, param);
-        let why = self.spared_by_next_release(machine, &after)?;
-        if targets.is_some() || !self.may_ignore_install_disk(bootenv, param) {
-            return Some(why);
+        self.spared_by_next_release(machine, &after)
+    }
+
+    /// A warning if only the trust in a site's own installer lets the release leave out a disk. A refusal would stop the
+    /// pools of 0.7.0, whose bootenvs could not say which disks they take.
+    pub fn unconfirmed_install_disk<'a>(
+        &'a self,
+        machine: &Machine,
+        bootenv: &Bootenv,
+        param: impl Fn(&str) -> Option<&'a Value> + Copy,
+    ) -> Option<String> {
+        param(INSTALL_DISK).and(self.pool_that_erases(machine))?;
+        if bootenv.takes_install_disk.is_some() || self.is_like_built_in(bootenv) {
+            return None;
         }
+        let ignoring = Bootenv {
+            takes_install_disk: Some(false),
+            ..bootenv.clone()
+        };
+        self.spared_after_install(machine, &ignoring, param)?;
         Some(format!(
-            "{why}; if the installer writes only to the disks of param `{INSTALL_DISK}`, say so with \
-             `muster bootenvs patch {} -p 'takes_install_disk: true'`",
+            "a release would not erase all disks, and so hand on the holder's data if bootenv `{0}` ignores param \
+             `{INSTALL_DISK}`; run `muster bootenvs patch {0} -p 'takes_install_disk: true'` if the installer writes only to \
+             those disks, or else set that to false",
             bootenv.name
         ))
     }
@@ -227,6 +244,10 @@ impl State {
             _ => Vec::new(),
         };
         let mut spared = disks.used_disks(hardware, &planned);
+        if self.has_os_on_other_disks(disks) {
+            let all = hardware.into_iter().flat_map(|hardware| &hardware.disks);
+            spared.extend(all.filter(|disk| !disk.removable).map(Disk::key));
+        }
         spared.retain(|serial| !is_erased(serial));
         let named = listed_serials(spared.iter().copied());
         (!spared.is_empty()).then(|| {
@@ -236,6 +257,13 @@ impl State {
                 machine.name, pool.name
             )
         })
+    }
+
+    /// Whether the OS may not be where its params said. A site may say that of its installer only after the install.
+    fn has_os_on_other_disks(&self, disks: &Lifecycle) -> bool {
+        let system = disks.disks.values().filter(|disk| disk.is_system);
+        let mut installers = system.filter_map(|disk| self.bootenv(disk.bootenv.as_ref()?));
+        installers.any(|bootenv| bootenv.takes_install_disk == Some(false))
     }
 
     /// A release has succeeded. A workflow without an erase may have erased any disk by a task that does not say so.

@@ -33,6 +33,7 @@ impl State {
                 first_ca_sha256: None,
                 ca_succession: String::new(),
                 key_change: None,
+                restored_at: None,
             })),
         );
         let member = Member {
@@ -91,6 +92,7 @@ impl State {
                 first_ca_sha256: cluster.first_ca_sha256,
                 ca_succession: cluster.ca_succession,
                 key_change: None,
+                restored_at: self.supports(Feature::RestoreTime).then_some(context.at),
             })),
         );
         for node in self.members.keys().copied().collect::<Vec<_>>() {

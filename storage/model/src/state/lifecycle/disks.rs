@@ -109,7 +109,9 @@ impl State {
         let disks = match &plan {
             Some(plan) if takes_layout => plan.install_disks(hardware)?,
             Some(_) => return None,
-            None if self.may_ignore_install_disk(bootenv, param) => return None,
+            None if bootenv.takes_install_disk == Some(false) && param(INSTALL_DISK).is_some() => {
+                return None;
+            }
             None => match self.disks_without_layout(param, hardware) {
                 DiskChoice::Erases(system) => InstallDisks {
                     system,
@@ -126,20 +128,8 @@ impl State {
         (are_named && !may_be_others).then_some(disks)
     }
 
-    /// Whether the params name disks, and the installer is not known to keep to them.
-    pub(in crate::state) fn may_ignore_install_disk<'a>(
-        &self,
-        bootenv: &Bootenv,
-        param: impl Fn(&str) -> Option<&'a Value>,
-    ) -> bool {
-        let takes_it = bootenv
-            .takes_install_disk
-            .unwrap_or_else(|| self.is_like_built_in(bootenv));
-        param(INSTALL_DISK).is_some() && !takes_it
-    }
-
     /// Whether a bootenv is that of a built-in OS, or of a copy of its pack.
-    fn is_like_built_in(&self, bootenv: &Bootenv) -> bool {
+    pub(in crate::state) fn is_like_built_in(&self, bootenv: &Bootenv) -> bool {
         self.builds_on_common(ObjectKind::Bootenv, &bootenv.name)
             && self.has_built_in_checks(bootenv)
     }

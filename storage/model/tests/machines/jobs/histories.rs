@@ -73,7 +73,7 @@ struct History {
 fn site_of(seed: u64, schema: u16, hands_on: bool) -> World {
     let mut world = site_with_schema(schema, 0);
     world.declare_purpose();
-    // `rpm` says nothing, and its installer ignores the params.
+    // The installer of `rpm` ignores the params.
     let says = world.state.supports(Feature::DiskStates).then_some(true);
     world.put(
         "bootenv",
@@ -81,7 +81,7 @@ fn site_of(seed: u64, schema: u16, hands_on: bool) -> World {
     );
     world.put(
         "bootenv",
-        json!({"name": "rpm", "kernel": "k", "installs": true}),
+        json!({"name": "rpm", "kernel": "k", "installs": true, "takes_install_disk": says.map(|_| false)}),
     );
     world.put(
         "param",

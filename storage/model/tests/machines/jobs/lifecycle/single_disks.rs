@@ -4,7 +4,7 @@ use muster_model::command::{Claimant, DiscoveryCommand, LifecycleCommand, PowerC
 use muster_model::{ChangeNote, Command, Disk, Feature, ObjectKind, PowerPhase, PowerStep, Status};
 use serde_json::{Value, json};
 
-use crate::machines::jobs::claims::{claim, claim_with, offer, release, release_by_name};
+use crate::machines::jobs::claims::{claim, claim_with, delete, offer, release, release_by_name};
 use crate::machines::jobs::{enroll, site_with_schema};
 use crate::machines::{World, bmc, bmc_changes, disk, has, mac, power, server_with};
 use crate::site::member;
@@ -263,24 +263,54 @@ fn a_release_that_would_spare_a_written_disk_fails_before_it_erases_one() {
 }
 
 #[test]
-fn an_installer_that_does_not_say_which_disks_it_takes_may_have_written_any() {
+fn an_installer_that_does_not_take_the_chosen_disks_may_have_written_any() {
     let erased = ["DISK1", "DATA"];
-    for (name, value, advice) in [
+    for (name, value, installer) in [
         (
             "install-disk",
             json!({"serial": "DISK1"}),
-            "takes_install_disk: true",
+            json!({"takes_install_disk": false}),
         ),
-        ("install-storage", layout(false), "allow_unerased_disks"),
+        ("install-storage", layout(false), json!({})),
     ] {
         let mut world = lab(&json!({name: value, "erase-disks": erased}));
         world.run(claim("a", 1));
         assert_eq!(world.install_findings()[0], "");
-        world.declare_installer(json!({}));
-        has(&world.install_findings()[0], advice);
+        world.declare_installer(installer);
+        has(&world.install_findings()[0], "allow_unerased_disks");
         world.install_with_agent();
         world.run(release("a"));
         has(world.status("m1"), "would not erase disk `LUN` of");
+    }
+}
+
+#[test]
+fn a_pool_of_schema_8_with_an_own_installer_goes_on_until_the_site_says_that_it_ignores_the_param()
+{
+    for ignores in [false, true] {
+        let params = json!({"install-disk": {"serial": "DISK1"}, "erase-disks": ["DISK1"]});
+        let mut world = lab_with_schema(8, &params);
+        world.run(delete(ObjectKind::Content, "deb"));
+        world.put(
+            "bootenv",
+            json!({"name": "deb", "kernel": "k", "installs": true}),
+        );
+        world.run(claim("a", 1));
+        world.install_with_agent();
+        world.run(Command::UpdateMember(Box::new(member(1, 9))));
+        world.run(Command::RaiseSchema { to: 9 });
+        let [errors, warnings] = world.install_findings();
+        assert_eq!(errors, "");
+        has(&warnings, "takes_install_disk: true");
+
+        world.declare_installer(json!({"takes_install_disk": ignores.then_some(false)}));
+        world.run(release("a"));
+        if ignores {
+            has(world.status("m1"), "would not erase disk `DATA`");
+        } else {
+            world.succeed("m1");
+            assert_eq!(world.pool_phases(), "free -");
+        }
     }
 }
 
@@ -379,6 +409,20 @@ fn an_install_that_would_erase_a_kept_disk_is_warned_of() {
     has(&world.install_findings()[1], "would erase disk `DATA`");
     world.set_params(&json!({"install-layout-hook": "mine"}));
     has(&world.install_findings()[1], "may erase disk `DATA`");
+}
+
+#[test]
+fn a_layout_that_stops_keeping_a_disk_during_a_pending_install_is_warned_of() {
+    let mut world = lab(&json!({"install-storage": layout(true)}));
+    let warning = |world: &World| {
+        let machine = world.state.machine("m1").unwrap();
+        world.state.pending_loss_of_kept_disks(machine)
+    };
+    world.run_installer("m1", Status::Done);
+    world.run(world.install_order("m1"));
+    assert_eq!(warning(&world), None);
+    world.set_params(&json!({"install-storage": layout(false)}));
+    has(warning(&world).unwrap(), "would erase disk `DATA`");
 }
 
 #[test]
