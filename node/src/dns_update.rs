@@ -25,8 +25,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use muster_raft::Cluster;
-use muster_storage::model::{Pool, Zone};
-use muster_storage::{State, Timestamp};
+use muster_storage::State;
+use muster_storage::model::Zone;
 use muster_types::zones::NameHandover;
 use parking_lot::Mutex;
 use tokio::task::{AbortHandle, JoinSet};
@@ -46,17 +46,10 @@ pub struct Publisher {
     survey_turn: Arc<tokio::sync::Mutex<()>>,
 }
 
-/// What the task of a zone is started with. A change of it needs a new task.
-#[derive(Clone, PartialEq)]
-struct TaskSettings {
-    zone: Zone,
-    /// See [`State::pools_with_unknown_leases`].
-    unknown_leases: Vec<Pool>,
-}
-
 /// The task of one zone.
 struct Running {
-    settings: TaskSettings,
+    /// What it was started with.
+    settings: Zone,
     task: AbortHandle,
     status: SharedStatus,
 }
@@ -90,16 +83,15 @@ impl Publisher {
         loop {
             tokio::time::sleep(TICK).await;
             while tasks.try_join_next().is_some() {}
-            let now = self.cluster.now();
             let zones = match self.cluster.acts_for_site() {
-                true => self.cluster.read(|state| publishing_zones(state, now)),
+                true => self.cluster.read(publishing_zones),
                 false => Vec::new(),
             };
             self.adjust(zones, &mut tasks);
         }
     }
 
-    fn adjust(&self, zones: Vec<TaskSettings>, tasks: &mut JoinSet<()>) {
+    fn adjust(&self, zones: Vec<Zone>, tasks: &mut JoinSet<()>) {
         let mut workers = self.workers.lock();
         workers.retain(|_, worker| {
             let goes_on = zones.contains(&worker.settings) && !worker.task.is_finished();
@@ -109,22 +101,15 @@ impl Publisher {
             goes_on
         });
         for settings in zones {
-            workers
-                .entry(settings.zone.name.clone())
-                .or_insert_with(|| {
-                    let TaskSettings {
-                        zone,
-                        unknown_leases,
-                    } = settings.clone();
-                    let status = SharedStatus::new(&zone.name);
-                    let work =
-                        worker::run(self.cluster.clone(), zone, unknown_leases, status.clone());
-                    Running {
-                        task: tasks.spawn(work),
-                        settings,
-                        status,
-                    }
-                });
+            workers.entry(settings.name.clone()).or_insert_with(|| {
+                let status = SharedStatus::new(&settings.name);
+                let work = worker::run(self.cluster.clone(), settings.clone(), status.clone());
+                Running {
+                    task: tasks.spawn(work),
+                    settings,
+                    status,
+                }
+            });
         }
     }
 }
@@ -132,22 +117,19 @@ impl Publisher {
 /// The zones that publish, with only those fields whose change needs a new task.
 ///
 /// A restored cluster waits until it is resumed: it may be a test, and would remove the names of the real one.
-fn publishing_zones(state: &State, now: Timestamp) -> Vec<TaskSettings> {
+fn publishing_zones(state: &State) -> Vec<Zone> {
     let zones = state.all::<Zone>();
     zones
         .filter(|zone| zone.publishes() && !state.is_paused())
-        .map(|zone| TaskSettings {
-            unknown_leases: state.pools_with_unknown_leases(zone, now),
-            zone: Zone {
-                name: zone.name.clone(),
-                ttl_secs: zone.ttl_secs,
-                adopt_names: zone.adopt_names,
-                update_servers: zone.update_servers.clone(),
-                tsig_key: zone.tsig_key.clone(),
-                tsig_algorithm: zone.tsig_algorithm,
-                tsig_secret_sealed: zone.tsig_secret_sealed.clone(),
-                ..Zone::default()
-            },
+        .map(|zone| Zone {
+            name: zone.name.clone(),
+            ttl_secs: zone.ttl_secs,
+            adopt_names: zone.adopt_names,
+            update_servers: zone.update_servers.clone(),
+            tsig_key: zone.tsig_key.clone(),
+            tsig_algorithm: zone.tsig_algorithm,
+            tsig_secret_sealed: zone.tsig_secret_sealed.clone(),
+            ..Zone::default()
         })
         .collect()
 }

@@ -61,17 +61,26 @@ enum NameStanding {
 }
 
 impl Reconciler {
-    pub fn new(connection: Connection, owner: Owner, ttl: u32, unknown_leases: Vec<Pool>) -> Self {
+    pub fn new(connection: Connection, owner: Owner, ttl: u32) -> Self {
         Self {
             connection,
             queue: Queue::default(),
             owner,
             ttl,
-            unknown_leases,
+            unknown_leases: Vec::new(),
             apexes: BTreeMap::new(),
             zones: BTreeMap::new(),
             homeless: BTreeMap::new(),
             next_check: Instant::now() + CHECK_MIN,
+        }
+    }
+
+    /// Sets the pools whose names are kept after a restore, and looks again at the names that may have been kept so far.
+    pub fn set_unknown_leases(&mut self, pools: Vec<Pool>, wanted: &Wanted) {
+        if std::mem::replace(&mut self.unknown_leases, pools) != self.unknown_leases {
+            let published = self.zones.values().flat_map(|zone| zone.markers.keys());
+            self.queue
+                .extend(published.filter(|key| wanted.get(key).is_none()).cloned());
         }
     }
 

@@ -33,12 +33,7 @@ const DOMAINS_PER_SUBNET_MAX: usize = 256;
 const DOMAINS_MAX: usize = 4096;
 
 /// Publishes a zone until the task is aborted.
-pub async fn run(
-    cluster: Cluster,
-    settings: Zone,
-    unknown_leases: Vec<Pool>,
-    status: SharedStatus,
-) {
+pub async fn run(cluster: Cluster, settings: Zone, status: SharedStatus) {
     let connection = loop {
         // A new leader may not have applied all entries yet, and would remove the newest names.
         if cluster.read_linear(|_| ()).await.is_ok() {
@@ -54,10 +49,10 @@ pub async fn run(
         sleep(RETRY_MIN).await;
     };
     let owner = owner_for(&cluster, &settings);
-    let mut reconciler = Reconciler::new(connection, owner, settings.ttl(), unknown_leases);
+    let mut reconciler = Reconciler::new(connection, owner, settings.ttl());
     let starts = cluster.read(|state| starting_points(state, &settings.name));
     reconciler.queue.extend(starts);
-    let mut reader = Reader::new(cluster, settings.name.clone(), status.clone());
+    let mut reader = Reader::new(cluster.clone(), settings.name.clone(), status.clone());
     let (mut pause, mut retry_at, mut report_at) = (RETRY_MIN, Instant::now(), Instant::now());
     loop {
         let Ok(wanted) = reader.catch_up().await else {
@@ -65,6 +60,7 @@ pub async fn run(
             continue;
         };
         reconciler.queue.extend(wanted.take_changed());
+        reconciler.set_unknown_leases(unknown_leases(&cluster, &settings.name), wanted);
         let mut is_busy = false;
         if Instant::now() >= retry_at {
             let result = reconciler.step(wanted).await;
@@ -93,6 +89,12 @@ pub async fn run(
             sleep(IDLE).await;
         }
     }
+}
+
+fn unknown_leases(cluster: &Cluster, zone: &str) -> Vec<Pool> {
+    let now = cluster.now();
+    let pools = cluster.read(|state| Some(state.pools_with_unknown_leases(state.get(zone)?, now)));
+    pools.unwrap_or_default()
 }
 
 pub fn owner_for(cluster: &Cluster, zone: &Zone) -> Owner {

@@ -168,13 +168,12 @@ fn failing_releases(state: &State) -> Vec<(String, String)> {
 fn doubtful_releases(state: &State) -> Vec<(String, String)> {
     let doubt = |pooled: &Pooled| {
         let machine = state.machine_with_uuid(pooled.machine)?;
-        let installer = state.bootenv(state.disk_summary(machine.uuid).os()?)?;
-        let param = |name: &str| state.plain_param(Some(machine), name);
-        let why = state.unconfirmed_install_disk(machine, installer, param)?;
-        Some((machine.name.clone(), why))
+        Some((
+            machine.name.clone(),
+            state.why_release_is_doubtful(machine)?,
+        ))
     };
-    let held = state.all_pooled().filter(|pooled| pooled.is_held());
-    held.filter_map(doubt).collect()
+    state.all_pooled().filter_map(doubt).collect()
 }
 
 fn failed_diskless_boots(state: &State) -> Vec<(String, String)> {

@@ -162,13 +162,9 @@ impl<'a> Site<'a> {
         let machine = self.state.get::<Machine>(key)?;
         let is_deleted = self.after::<Machine>(key).is_none()
             && !self.proposed.machines.contains_key(&machine.uuid);
-        let is_generated = || {
-            self.state
-                .bmc_passwords(machine)
-                .iter()
-                .any(|kept| kept.is_generated)
-        };
-        (is_deleted && is_generated() && self.rights.may(Verb::Read, &Target::machine(machine))).then(|| {
+        let passwords = &self.state.power(machine.uuid)?.passwords;
+        let has_generated = passwords.iter().any(|kept| kept.is_generated);
+        (is_deleted && has_generated && self.rights.may(Verb::Read, &Target::machine(machine))).then(|| {
             format!(
                 "Muster has generated the password of its BMC, and keeps that only for `deleted_secrets_days`; to save it, run \
                  `muster machines bmc password {key} --all`"

@@ -14,23 +14,36 @@ use crate::visible;
 
 /// The warning about a machine that was written.
 pub fn of_machine(rights: &Rights, state: &State, written: &Machine) -> Option<String> {
-    // A machine that was sent need not have its UUID.
-    let machine = state.machine(&written.name)?;
-    let warning = state.pending_loss_of_kept_disks(machine)?;
-    visible::field(rights, &Target::machine(machine), fields::DISKS).then_some(warning)
+    // A bulk change asks before its write, and a machine that was sent need not have its UUID.
+    let stored = state.machine(&written.name)?;
+    state.active_install(stored.uuid)?;
+    let machine = Machine {
+        uuid: stored.uuid,
+        ..written.clone()
+    };
+    let warning = state.pending_loss_of_kept_disks(&machine)?;
+    visible::field(rights, &Target::machine(stored), fields::DISKS).then_some(warning)
 }
 
 /// The warnings about the machines that get params from the profiles among `written`, and are not among them.
 pub fn of_profiles(rights: &Rights, state: &State, written: &[&Object]) -> Vec<Warning> {
-    let keys_of = |kind| {
-        let of_kind = written.iter().filter(|object| object.kind() == kind);
-        BTreeSet::from_iter(of_kind.map(|object| object.key()))
+    // Before the write of a bulk change, the state would tell of the old params.
+    let is_stored = |object: &Object| {
+        state
+            .object(object.kind(), &object.key())
+            .is_some_and(|stored| stored.object == *object)
     };
-    let profiles = keys_of(ObjectKind::Profile);
+    let profiles = written
+        .iter()
+        .filter(|object| object.kind() == ObjectKind::Profile && is_stored(object));
+    let profiles = BTreeSet::from_iter(profiles.map(|profile| profile.key()));
     if profiles.is_empty() {
         return Vec::new();
     }
-    let machines = keys_of(ObjectKind::Machine);
+    let machines = written
+        .iter()
+        .filter(|object| object.kind() == ObjectKind::Machine);
+    let machines = BTreeSet::from_iter(machines.map(|machine| machine.key()));
     let is_affected = |machine: &&Machine| {
         let has_profile = machine.profiles.iter().any(|name| profiles.contains(name));
         (has_profile || profiles.contains(GLOBAL)) && !machines.contains(&machine.name)

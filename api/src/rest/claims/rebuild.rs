@@ -238,7 +238,7 @@ fn new_values(
         .keys()
         .filter(|name| !values.contains_key(*name));
     warnings.extend(removed.map(|name| {
-        format!("this removes the claim's secret `{name}`, so the new OS is installed without it")
+        format!("this removes the claim's secret `{name}`; to keep it, give it again")
     }));
     os_inputs::check_size(&values)?;
     Ok((values, warnings))

@@ -83,7 +83,7 @@ impl State {
 
     /// A warning if only the trust in a site's own installer lets the release leave out a disk. A refusal would stop the
     /// pools of 0.7.0, whose bootenvs could not say which disks they take.
-    pub fn unconfirmed_install_disk<'a>(
+    pub(in crate::state) fn unconfirmed_install_disk<'a>(
         &'a self,
         machine: &Machine,
         bootenv: &Bootenv,
@@ -104,6 +104,15 @@ impl State {
              those disks, or else set that to false",
             bootenv.name
         ))
+    }
+
+    /// The same warning for the OS that a claimed machine has.
+    pub fn why_release_is_doubtful(&self, machine: &Machine) -> Option<String> {
+        self.claim_of(machine.uuid)?;
+        let installer = self.bootenv(self.disk_summary(machine.uuid).os()?)?;
+        self.unconfirmed_install_disk(machine, installer, |name| {
+            self.plain_param(Some(machine), name)
+        })
     }
 
     fn spared_by_next_release(&self, machine: &Machine, disks: &Lifecycle) -> Option<String> {

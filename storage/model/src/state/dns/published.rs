@@ -64,7 +64,12 @@ impl State {
     pub fn pools_with_unknown_leases(&self, zone: &Zone, now: Timestamp) -> Vec<Pool> {
         let restored_at = self.cluster().and_then(|cluster| cluster.restored_at);
         let is_within = |secs: u32| restored_at.is_some_and(|at| now < at.plus_secs(secs.into()));
-        if !is_within(RENEWAL_WAIT_MAX_SECS) {
+        // A withdrawal or a hand-back must leave none of Muster's records.
+        let keeps_names = matches!(
+            zone.publish.unwrap_or_default(),
+            PublishMode::All | PublishMode::Forward
+        );
+        if !keeps_names || !is_within(RENEWAL_WAIT_MAX_SECS) {
             return Vec::new();
         }
         let mut pools = Vec::new();

@@ -6,8 +6,8 @@ use crate::command::Rejection;
 use crate::state::DISCOVERY;
 use crate::state::table::{Context, State};
 use crate::{
-    BmcChange, Bootenv, Feature, InstallPhase, Job, LOCAL, Machine, PowerPhase, Run, RunPhase,
-    StepOutcome, Work,
+    BmcChange, Bootenv, Feature, InstallPhase, Job, LOCAL, Machine, PoolPhase, PowerPhase, Run,
+    RunPhase, StepOutcome, Work,
 };
 
 impl State {
@@ -67,7 +67,11 @@ impl State {
         if self.supports(Feature::JobSlots) && run.former_bootenv.is_none() {
             run.former_bootenv = Some(machine.bootenv.clone());
         }
-        if !self.has_bootenv_by_job(machine) {
+        // The bootenv of a released machine may be that of its former claim.
+        let is_released = self
+            .pooled(run.machine)
+            .is_some_and(|pooled| matches!(pooled.phase, PoolPhase::Releasing | PoolPhase::Failed));
+        if !is_released && !self.has_bootenv_by_job(machine) {
             run.diskless_bootenv = Some(machine.bootenv.clone()).filter(|it| self.is_diskless(it));
         }
     }

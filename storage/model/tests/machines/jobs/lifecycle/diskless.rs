@@ -236,6 +236,19 @@ fn a_reboot_step_ends_with_the_next_boot_or_its_failure() {
 }
 
 #[test]
+fn the_diskless_bootenv_of_a_claim_does_not_become_configuration_by_its_release() {
+    let mut world = lab(1);
+    world.declare_diskless();
+    world.put("bootenv", json!({"name": "ram", "kernel": "k"}));
+    world.workflow("twice", json!([{"boot": "ram"}]));
+    world.run(claim_diskless("a"));
+    world.run(release("a"));
+    let machine = world.state.machine("m1").unwrap();
+    assert_eq!(machine.bootenv, "ram");
+    assert_eq!(world.state.configured_bootenv(machine), "local");
+}
+
+#[test]
 fn a_medium_stays_while_a_machine_runs_it_or_is_to_boot_it() {
     let mut world = running();
     world.put_medium("v2", 2);

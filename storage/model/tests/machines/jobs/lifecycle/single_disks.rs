@@ -302,6 +302,10 @@ fn a_pool_of_schema_8_with_an_own_installer_goes_on_until_the_site_says_that_it_
         let [errors, warnings] = world.install_findings();
         assert_eq!(errors, "");
         has(&warnings, "takes_install_disk: true");
+        let doubt = world
+            .state
+            .why_release_is_doubtful(world.state.machine("m1").unwrap());
+        assert_eq!(doubt, Some(warnings));
 
         world.declare_installer(json!({"takes_install_disk": ignores.then_some(false)}));
         world.run(release("a"));
