@@ -89,9 +89,6 @@ async fn release(
     let spared = app
         .cluster
         .read(|state| spared_by(caller.rights(), state, &command));
-    let doubts = app
-        .cluster
-        .read(|state| doubts_about(caller.rights(), state, &command));
     let released = match write(&app, caller.clone(), None, command).await?.result {
         Ok(Effect::Claimed(released)) => released,
         _ => Vec::new(),
@@ -105,7 +102,7 @@ async fn release(
     };
     caller
         .use_warnings
-        .add(spared.iter().map(warning).chain(doubts).collect());
+        .add(spared.iter().map(warning).collect());
     let mut answer = changed(&app, &caller, &released);
     if caller.dry_run.is_some() {
         answer.plan = app.cluster.read(|state| {
@@ -117,34 +114,6 @@ async fn release(
         });
     }
     Ok(Json(answer))
-}
-
-/// A warning for each of the site's own installers that a release has to trust.
-fn doubts_about(
-    rights: &Rights,
-    state: &muster_storage::State,
-    command: &Command,
-) -> BTreeSet<String> {
-    let Command::Claim(command) = command else {
-        return BTreeSet::new();
-    };
-    let ClaimCommand::Release {
-        machines,
-        holder,
-        claim,
-    } = &**command
-    else {
-        return BTreeSet::new();
-    };
-    let named = state
-        .named_by_release(machines, holder.as_deref(), *claim)
-        .into_iter();
-    named
-        .filter(|pooled| visible::pooled(rights, state, pooled))
-        .filter_map(|pooled| {
-            state.why_release_is_doubtful(state.machine_with_uuid(pooled.machine)?)
-        })
-        .collect()
 }
 
 /// The machines that a release by holder leaves out, because they are no longer the holder's to erase.

@@ -12,7 +12,7 @@ use muster_storage::state::{Budget, DISCOVERY, MachineStatus, PendingAction};
 use muster_storage::{Feature, State, Timestamp};
 use muster_types::lifecycle::StatusFlag;
 
-/// Each release that would fail has to be planned, so no more than these are reported.
+/// Each release that would fail or is doubtful has to be planned, so no more than these are reported.
 const FAILING_RELEASES_MAX: usize = 100;
 
 /// Nothing but the next power action ends such a failure, so it is reported only for this time.
@@ -173,7 +173,8 @@ fn doubtful_releases(state: &State) -> Vec<(String, String)> {
             state.why_release_is_doubtful(machine)?,
         ))
     };
-    state.all_pooled().filter_map(doubt).collect()
+    let doubts = state.all_pooled().filter_map(doubt);
+    doubts.take(FAILING_RELEASES_MAX).collect()
 }
 
 fn failed_diskless_boots(state: &State) -> Vec<(String, String)> {

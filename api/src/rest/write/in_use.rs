@@ -11,7 +11,7 @@ use axum::response::Response;
 use muster_site::visible;
 use muster_storage::access::{Rights, Target};
 use muster_storage::command::{ClaimCommand, PowerCommand};
-use muster_storage::model::{BmcChange, ObjectKind, PoolPhase, PowerAction};
+use muster_storage::model::{BmcChange, ObjectKind, PoolPhase, Pooled, PowerAction};
 use muster_storage::state::Risk;
 use muster_storage::{Command, State, listing};
 use muster_types::{Code, Problem, fields};
@@ -64,6 +64,7 @@ impl Assessment {
             orphaned_claims,
             taken_macs,
             releases_by_pxe,
+            doubtful_releases,
             unerasable_offers,
         ]
         .map(|find| find(rights, state, command))
@@ -119,8 +120,8 @@ fn unerasable_offers(rights: &Rights, state: &State, command: &Command) -> Vec<S
     machines.iter().filter_map(warning).take(TOLD_MAX).collect()
 }
 
-/// A machine that was installed from virtual media may have no network on which it could boot the rescue OS.
-fn releases_by_pxe(rights: &Rights, state: &State, command: &Command) -> Vec<String> {
+/// The machines that a command releases, as far as the user may see them.
+fn released_by<'a>(rights: &Rights, state: &'a State, command: &Command) -> Vec<&'a Pooled> {
     let Command::Claim(command) = command else {
         return Vec::new();
     };
@@ -133,13 +134,27 @@ fn releases_by_pxe(rights: &Rights, state: &State, command: &Command) -> Vec<Str
         return Vec::new();
     };
     let mut meant = state.meant_by_release(machines, holder.as_deref(), *claim);
+    meant.retain(|pooled| visible::pooled(rights, state, pooled));
+    meant
+}
+
+/// A warning for each of the site's own installers that a release has to trust.
+fn doubtful_releases(rights: &Rights, state: &State, command: &Command) -> Vec<String> {
+    let released = released_by(rights, state, command).into_iter();
+    let machines = released.filter_map(|pooled| state.machine_with_uuid(pooled.machine));
+    let doubts = machines.filter_map(|machine| state.why_release_is_doubtful(machine));
+    BTreeSet::from_iter(doubts).into_iter().collect()
+}
+
+/// A machine that was installed from virtual media may have no network on which it could boot the rescue OS.
+fn releases_by_pxe(rights: &Rights, state: &State, command: &Command) -> Vec<String> {
+    let mut meant = released_by(rights, state, command);
     meant.retain(|pooled| {
         matches!(pooled.phase, PoolPhase::Held | PoolPhase::Failed)
             && state
                 .lifecycle(pooled.machine)
                 .is_installed_by_virtual_media
             && !state.boots_by_virtual_media(pooled.machine)
-            && visible::pooled(rights, state, pooled)
     });
     let names = meant
         .iter()
