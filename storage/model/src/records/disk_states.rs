@@ -269,6 +269,19 @@ impl Lifecycle {
         }
     }
 
+    /// An install at this time may have written to each disk that is not removable. Only a later erase still counts.
+    pub fn doubt_fixed_disks(&mut self, hardware: Option<&Hardware>, at: Option<Timestamp>) {
+        let disks = hardware.into_iter().flat_map(|hardware| &hardware.disks);
+        for disk in disks.filter(|disk| !disk.removable) {
+            if let Some(entry) = self
+                .entry_of(disk)
+                .filter(|entry| entry.contents == DiskContents::Erased && entry.since <= at)
+            {
+                entry.replace(DiskState::default());
+            }
+        }
+    }
+
     /// An installer takes a SAN disk like any other, but a USB disk only by its serial or WWN.
     fn unnamed_candidates<'a>(
         &self,

@@ -74,7 +74,7 @@ impl State {
         {
             return None;
         }
-        let mut after = self.lifecycle(machine.uuid).into_owned();
+        let mut after = self.lifecycle_with_doubts(machine.uuid);
         let os = DiskState::new(DiskContents::Os, Some(&bootenv.name), self.time());
         let targets = self.install_disks(machine, bootenv, param);
         self.finish_install_on(&mut after, targets.as_ref(), &os, param);
@@ -252,11 +252,9 @@ impl State {
             Some(DiskChoice::Erases(planned)) => planned,
             _ => Vec::new(),
         };
+        let mut disks = disks.clone();
+        self.doubt_disks_beside_os(&mut disks);
         let mut spared = disks.used_disks(hardware, &planned);
-        if self.has_os_on_other_disks(disks) {
-            let all = hardware.into_iter().flat_map(|hardware| &hardware.disks);
-            spared.extend(all.filter(|disk| !disk.removable).map(Disk::key));
-        }
         spared.retain(|serial| !is_erased(serial));
         let named = listed_serials(spared.iter().copied());
         (!spared.is_empty()).then(|| {
@@ -266,13 +264,6 @@ impl State {
                 machine.name, pool.name
             )
         })
-    }
-
-    /// Whether the OS may not be where its params said. A site may say that of its installer only after the install.
-    fn has_os_on_other_disks(&self, disks: &Lifecycle) -> bool {
-        let system = disks.disks.values().filter(|disk| disk.is_system);
-        let mut installers = system.filter_map(|disk| self.bootenv(disk.bootenv.as_ref()?));
-        installers.any(|bootenv| bootenv.takes_install_disk == Some(false))
     }
 
     /// A release has succeeded. A workflow without an erase may have erased any disk by a task that does not say so.

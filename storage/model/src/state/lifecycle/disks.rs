@@ -185,12 +185,32 @@ impl State {
         })
     }
 
+    /// The lifecycle of a machine, with the doubts of [`State::doubt_disks_beside_os`].
+    pub(in crate::state) fn lifecycle_with_doubts(&self, machine: Uuid) -> Lifecycle {
+        let mut lifecycle = self.lifecycle(machine).into_owned();
+        self.doubt_disks_beside_os(&mut lifecycle);
+        lifecycle
+    }
+
+    /// A site may say only after an install that its installer ignores the chosen disks. Then any disk may have that OS,
+    /// which must be on record before the next install or erase replaces the name of the installer.
+    pub(in crate::state) fn doubt_disks_beside_os(&self, lifecycle: &mut Lifecycle) {
+        let ignores_choice = |disk: &&DiskState| {
+            let installer = disk.bootenv.as_ref().and_then(|name| self.bootenv(name));
+            installer.is_some_and(|installer| installer.takes_install_disk == Some(false))
+        };
+        let mut system = lifecycle.disks.values().filter(|disk| disk.is_system);
+        if let Some(installed_at) = system.find(ignores_choice).map(|disk| disk.since) {
+            lifecycle.doubt_fixed_disks(self.hardware(lifecycle.machine), installed_at);
+        }
+    }
+
     /// An installer has got its kernel.
     pub(in crate::state) fn note_install_start(&mut self, install: &Install) {
         if !self.supports(Feature::DiskStates) {
             return self.note_install_by_schema_8(install, DiskContents::PartlyWritten);
         }
-        let mut lifecycle = self.lifecycle(install.machine).into_owned();
+        let mut lifecycle = self.lifecycle_with_doubts(install.machine);
         let (targets, hardware) = (
             self.disks_of_install(install),
             self.hardware(install.machine),
@@ -346,7 +366,7 @@ impl State {
         change: impl FnOnce(&mut Lifecycle, Option<&Hardware>),
     ) {
         if self.supports(Feature::DiskStates) {
-            let mut lifecycle = self.lifecycle(machine).into_owned();
+            let mut lifecycle = self.lifecycle_with_doubts(machine);
             change(&mut lifecycle, self.hardware(machine));
             self.put_disks(lifecycle);
         }

@@ -57,7 +57,7 @@ impl State {
 
     /// The serials of the disks that had data at the last inventory, or may have got some from an OS since.
     fn disks_with_data(&self, machine: Uuid) -> Vec<String> {
-        let (lifecycle, hardware) = (self.lifecycle(machine), self.hardware(machine));
+        let (lifecycle, hardware) = (self.lifecycle_with_doubts(machine), self.hardware(machine));
         let is_installed = self.has_used_disks(machine);
         let is_unseen = self.writes_unseen(machine);
         let used = lifecycle.used_disks(hardware, &[]);

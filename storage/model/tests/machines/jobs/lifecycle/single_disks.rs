@@ -319,6 +319,30 @@ fn a_pool_of_schema_8_with_an_own_installer_goes_on_until_the_site_says_that_it_
 }
 
 #[test]
+fn another_os_does_not_end_the_doubt_about_the_disks_of_an_earlier_installer() {
+    let mut world = lab(&json!({"install-disk": {"serial": "DISK1"}, "erase-disks": ["DISK1"]}));
+    world.run(claim("a", 1));
+    world.install_with_agent();
+    world.put(
+        "bootenv",
+        json!({"name": "exact", "kernel": "k", "installs": true, "takes_install_disk": true}),
+    );
+    let machine = world.uuid("m1");
+    world.run(Command::OrderInstall {
+        machine,
+        bootenv: "exact".into(),
+        attempts: None,
+    });
+    world.declare_installer(json!({"takes_install_disk": false}));
+    let attempt = world.begin_install(machine);
+    world.run(world.kernel_sent(machine));
+    world.end_install(machine, attempt, Status::Done);
+    assert_eq!(world.disk_words(), "DATA=unknown DISK1=os LUN=unknown");
+    world.run(release("a"));
+    has(world.status("m1"), "would not erase disk `DATA`");
+}
+
+#[test]
 fn a_name_of_the_kernel_is_followed_if_no_other_disk_can_get_it() {
     let mut world = lab(&json!({"install-disk": ["/dev/sda", "/dev/sdb"]}));
     world.report_disks(&["DISK1", "DATA", "STICK"]);
