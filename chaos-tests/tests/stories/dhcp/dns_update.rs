@@ -2,9 +2,9 @@
 //! alone.
 
 mod refusals;
+mod restore;
 
 use std::collections::BTreeSet;
-use std::fs;
 use std::net::Ipv4Addr;
 use std::process::Stdio;
 use std::time::Duration;
@@ -484,121 +484,6 @@ fn large_site(hosts: u32) -> (String, Vec<String>) {
         records.push(format!("{low}.{high}.77.10.in-addr.arpa. 60 PTR {name}."));
     }
     (site, records)
-}
-
-#[test]
-#[ignore = "needs the lab"]
-fn a_restored_cluster_keeps_the_names_of_unknown_leases_for_one_lease_time() -> Result<()> {
-    let cluster = Cluster::found(1)?;
-    with_logs(&cluster, || {
-        let mut server = DnsServer::new(cluster.lab(), DnsProduct::Bind)?;
-        let (zones, node) = ([FORWARD, REVERSE], cluster.node(0));
-        server.start("hmac-sha256", &zones.map(|zone| (zone, OPEN)))?;
-        cluster.apply(&format!("{}---\n{}", content::SUBNET, zone()))?;
-        let place = |name: &str| cluster.lab().dir().join(name).display().to_string();
-        let (file, passphrase) = (place("backup"), place("passphrase"));
-        fs::write(&passphrase, "a long passphrase\n")?;
-        node.cli(&["backup", &file, "--passphrase-file", &passphrase])?
-            .ok()?;
-
-        let port = Port::direct(&cluster.lab().host("clients", None)?)?;
-        let laptop = host("laptop", lease(&port, 1, "laptop")?);
-        let reused = lease(&port, 2, "former")?;
-        reserve(&cluster, "later", 21)?;
-        let (former, later) = (host("former", reused), host("later", [10, 77, 0, 21]));
-        expect(&server, &zones, "the names", &[&laptop, &former, &later])?;
-
-        node.stop(TIMEOUT)?;
-        fs::remove_dir_all(node.data_dir())?;
-        node.cli(&["restore", &file, "--passphrase-file", &passphrase])?
-            .ok()?;
-        node.start()?;
-        node.wait_serving(TIMEOUT)?;
-        cluster.cli(&["cluster", "resume"])?.ok()?;
-        expect(&server, &zones, "the restore", &[&laptop, &former])?;
-
-        let [.., last] = reused.octets();
-        reserve(&cluster, "next", last)?;
-        let next = host("next", reused);
-        expect(
-            &server,
-            &zones,
-            "a new name of an address",
-            &[&laptop, &next],
-        )?;
-        patch(&cluster, "subnets", "lab", "lease_secs: 1")?;
-        expect(&server, &zones, "the end of the lease time", &[&next])
-    })
-}
-
-#[test]
-#[ignore = "needs the lab"]
-fn a_restored_cluster_owns_its_records_and_sends_only_what_has_changed() -> Result<()> {
-    /// Enough for a transfer of several messages.
-    const HOSTS: u32 = 1000;
-    let cluster = Cluster::found(1)?;
-    with_logs(&cluster, || {
-        let mut server = DnsServer::new(cluster.lab(), DnsProduct::Bind)?;
-        let (zones, node) = ([FORWARD, REVERSE], cluster.node(0));
-        let config = zones.map(|zone| (zone, OPEN));
-        server.start("hmac-sha256", &config)?;
-        let (site, many) = large_site(HOSTS);
-        cluster.apply(&site)?;
-        expect(&server, &zones, "all hosts", &[&many])?;
-
-        cluster.cli(&["cluster", "rotate-keys"])?.ok()?;
-        let place = |name: &str| cluster.lab().dir().join(name).display().to_string();
-        let (file, passphrase) = (place("backup"), place("passphrase"));
-        fs::write(&passphrase, "a long passphrase\n")?;
-        node.cli(&["backup", &file, "--passphrase-file", &passphrase])?
-            .ok()?;
-        reserve(&cluster, "later", 21)?;
-        expect(
-            &server,
-            &zones,
-            "a later name",
-            &[&many, &host("later", [10, 77, 0, 21])],
-        )?;
-
-        node.stop(TIMEOUT)?;
-        server.start("hmac-sha256", &config)?;
-        fs::remove_dir_all(node.data_dir())?;
-        node.cli(&["restore", &file, "--passphrase-file", &passphrase])?
-            .ok()?;
-        node.start()?;
-        node.wait_serving(TIMEOUT)?;
-        let adoption = cluster.cli(&["zones", "adopt", "lab.example.org", "--dry-run"])?;
-        ensure!(adoption.stderr.contains("cluster resume"), "{adoption:?}");
-        ensure!(!server.log().contains("key muster"), "{}", server.log());
-        cluster.cli(&["cluster", "resume"])?.ok()?;
-        expect(&server, &zones, "the restore", &[&many])?;
-        metric(&cluster, "muster_dns_update_delay_seconds", |secs| {
-            secs == 0.0
-        })?;
-        doctor(&cluster, "dns-updates", false)?;
-        let log = server.log();
-        let requests = log
-            .lines()
-            .filter(|line| line.contains("key muster"))
-            .count();
-        ensure!(requests < 100, "{log}");
-
-        node.stop(TIMEOUT)?;
-        fs::remove_dir_all(node.data_dir())?;
-        let restore = [
-            "restore",
-            &file,
-            "--passphrase-file",
-            &passphrase,
-            "--without-receivers",
-        ];
-        node.cli(&restore)?.ok()?;
-        node.start()?;
-        node.wait_serving(TIMEOUT)?;
-        let listed = cluster.cli(&["zones", "list"])?.stdout;
-        ensure!(listed.contains(r#""paused""#), "{listed}");
-        Ok(())
-    })
 }
 
 fn a_machine_has_its_primary_address_and_the_name_of_its_os(make: DnsProduct) -> Result<()> {

@@ -1,0 +1,126 @@
+//! A restored cluster goes on publishing its names, although the DNS server is ahead of the backup.
+
+use std::fs;
+
+use anyhow::{Result, ensure};
+use muster_chaos::clients::dhcp::Port;
+use muster_chaos::lab::cluster::Cluster;
+use muster_chaos::lab::content;
+use muster_chaos::lab::dns_server::{DnsProduct, DnsServer, OPEN};
+
+use super::{
+    FORWARD, REVERSE, doctor, expect, host, large_site, lease, metric, patch, reserve, zone,
+};
+use crate::{TIMEOUT, with_logs};
+
+/// The paths of the backup and of its passphrase.
+fn backup_files(cluster: &Cluster) -> [String; 2] {
+    ["backup", "passphrase"].map(|name| cluster.lab().dir().join(name).display().to_string())
+}
+
+fn back_up(cluster: &Cluster) -> Result<()> {
+    let [file, passphrase] = backup_files(cluster);
+    fs::write(&passphrase, "a long passphrase\n")?;
+    let command = ["backup", &file, "--passphrase-file", &passphrase];
+    cluster.node(0).cli(&command)?.ok()?;
+    Ok(())
+}
+
+/// Replaces the data of the stopped node with the backup, and starts the node.
+fn restore(cluster: &Cluster, flags: &[&str]) -> Result<()> {
+    let ([file, passphrase], node) = (backup_files(cluster), cluster.node(0));
+    fs::remove_dir_all(node.data_dir())?;
+    let command = ["restore", &file, "--passphrase-file", &passphrase];
+    node.cli(&[&command, flags].concat())?.ok()?;
+    node.start()?;
+    node.wait_serving(TIMEOUT)
+}
+
+#[test]
+#[ignore = "needs the lab"]
+fn a_restored_cluster_keeps_the_names_of_unknown_leases_for_one_lease_time() -> Result<()> {
+    let cluster = Cluster::found(1)?;
+    with_logs(&cluster, || {
+        let mut server = DnsServer::new(cluster.lab(), DnsProduct::Bind)?;
+        let (zones, node) = ([FORWARD, REVERSE], cluster.node(0));
+        server.start("hmac-sha256", &zones.map(|zone| (zone, OPEN)))?;
+        cluster.apply(&format!("{}---\n{}", content::SUBNET, zone()))?;
+        back_up(&cluster)?;
+
+        let port = Port::direct(&cluster.lab().host("clients", None)?)?;
+        let laptop = host("laptop", lease(&port, 1, "laptop")?);
+        let reused = lease(&port, 2, "former")?;
+        reserve(&cluster, "later", 21)?;
+        let (former, later) = (host("former", reused), host("later", [10, 77, 0, 21]));
+        expect(&server, &zones, "the names", &[&laptop, &former, &later])?;
+
+        node.stop(TIMEOUT)?;
+        restore(&cluster, &[])?;
+        cluster.cli(&["cluster", "resume"])?.ok()?;
+        expect(&server, &zones, "the restore", &[&laptop, &former])?;
+
+        let [.., last] = reused.octets();
+        reserve(&cluster, "next", last)?;
+        let next = host("next", reused);
+        expect(
+            &server,
+            &zones,
+            "a new name of an address",
+            &[&laptop, &next],
+        )?;
+        patch(&cluster, "subnets", "lab", "lease_secs: 1")?;
+        expect(&server, &zones, "the end of the lease time", &[&next])
+    })
+}
+
+#[test]
+#[ignore = "needs the lab"]
+fn a_restored_cluster_owns_its_records_and_sends_only_what_has_changed() -> Result<()> {
+    /// Enough for a transfer of several messages.
+    const HOSTS: u32 = 1000;
+    let cluster = Cluster::found(1)?;
+    with_logs(&cluster, || {
+        let mut server = DnsServer::new(cluster.lab(), DnsProduct::Bind)?;
+        let (zones, node) = ([FORWARD, REVERSE], cluster.node(0));
+        let config = zones.map(|zone| (zone, OPEN));
+        server.start("hmac-sha256", &config)?;
+        let (site, many) = large_site(HOSTS);
+        cluster.apply(&site)?;
+        expect(&server, &zones, "all hosts", &[&many])?;
+
+        cluster.cli(&["cluster", "rotate-keys"])?.ok()?;
+        back_up(&cluster)?;
+        reserve(&cluster, "later", 21)?;
+        expect(
+            &server,
+            &zones,
+            "a later name",
+            &[&many, &host("later", [10, 77, 0, 21])],
+        )?;
+
+        node.stop(TIMEOUT)?;
+        server.start("hmac-sha256", &config)?;
+        restore(&cluster, &[])?;
+        let adoption = cluster.cli(&["zones", "adopt", "lab.example.org", "--dry-run"])?;
+        ensure!(adoption.stderr.contains("cluster resume"), "{adoption:?}");
+        ensure!(!server.log().contains("key muster"), "{}", server.log());
+        cluster.cli(&["cluster", "resume"])?.ok()?;
+        expect(&server, &zones, "the restore", &[&many])?;
+        metric(&cluster, "muster_dns_update_delay_seconds", |secs| {
+            secs == 0.0
+        })?;
+        doctor(&cluster, "dns-updates", false)?;
+        let log = server.log();
+        let requests = log
+            .lines()
+            .filter(|line| line.contains("key muster"))
+            .count();
+        ensure!(requests < 100, "{log}");
+
+        node.stop(TIMEOUT)?;
+        restore(&cluster, &["--without-receivers"])?;
+        let listed = cluster.cli(&["zones", "list"])?.stdout;
+        ensure!(listed.contains(r#""paused""#), "{listed}");
+        Ok(())
+    })
+}
