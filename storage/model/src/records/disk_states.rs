@@ -269,15 +269,15 @@ impl Lifecycle {
         }
     }
 
-    /// An install at this time may have written to each disk that is not removable. Only a later erase still counts.
+    /// An install at this time may have written to each disk that is not removable.
     pub fn doubt_fixed_disks(&mut self, hardware: Option<&Hardware>, at: Option<Timestamp>) {
         let disks = hardware.into_iter().flat_map(|hardware| &hardware.disks);
         for disk in disks.filter(|disk| !disk.removable) {
-            if let Some(entry) = self
-                .entry_of(disk)
-                .filter(|entry| entry.contents == DiskContents::Erased && entry.since <= at)
-            {
-                entry.replace(DiskState::default());
+            if let Some(entry) = self.entry_of(disk).filter(|entry| !entry.is_in_use()) {
+                entry.replace(DiskState {
+                    since: at,
+                    ..DiskState::default()
+                });
             }
         }
     }

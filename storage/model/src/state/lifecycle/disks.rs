@@ -192,8 +192,7 @@ impl State {
         lifecycle
     }
 
-    /// A site may say only after an install that its installer ignores the chosen disks. Then any disk may have that OS,
-    /// which must be on record before the next install or erase replaces the name of the installer.
+    /// A site may say only after an install that its installer ignores the chosen disks. Then any disk may have that OS.
     pub(in crate::state) fn doubt_disks_beside_os(&self, lifecycle: &mut Lifecycle) {
         let ignores_choice = |disk: &&DiskState| {
             let installer = disk.bootenv.as_ref().and_then(|name| self.bootenv(name));
@@ -205,12 +204,18 @@ impl State {
         }
     }
 
+    /// Stores these doubts, because the disks of the OS are about to lose the name of their installer.
+    pub(in crate::state) fn keep_doubts(&mut self, machine: Uuid) {
+        self.put_disks(self.lifecycle_with_doubts(machine));
+    }
+
     /// An installer has got its kernel.
     pub(in crate::state) fn note_install_start(&mut self, install: &Install) {
         if !self.supports(Feature::DiskStates) {
             return self.note_install_by_schema_8(install, DiskContents::PartlyWritten);
         }
-        let mut lifecycle = self.lifecycle_with_doubts(install.machine);
+        self.keep_doubts(install.machine);
+        let mut lifecycle = self.lifecycle(install.machine).into_owned();
         let (targets, hardware) = (
             self.disks_of_install(install),
             self.hardware(install.machine),
@@ -308,6 +313,7 @@ impl State {
         self.note_script_by_schema_8(job, run, DiskContents::PartlyWritten);
         if job.erases_disks(run, run.step) {
             let now = self.time();
+            self.keep_doubts(run.machine);
             self.change_disks(run.machine, |lifecycle, hardware| {
                 lifecycle.start_erase(&run.disks, hardware, now)
             });
@@ -366,7 +372,7 @@ impl State {
         change: impl FnOnce(&mut Lifecycle, Option<&Hardware>),
     ) {
         if self.supports(Feature::DiskStates) {
-            let mut lifecycle = self.lifecycle_with_doubts(machine);
+            let mut lifecycle = self.lifecycle(machine).into_owned();
             change(&mut lifecycle, self.hardware(machine));
             self.put_disks(lifecycle);
         }

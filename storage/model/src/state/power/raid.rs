@@ -103,6 +103,7 @@ impl State {
             return Err(invalid(RAID_PARAM, &why));
         }
         let now = self.time();
+        self.keep_doubts(machine);
         self.change_disks(machine, |lifecycle, _| {
             lifecycle.doubt_volumes(&doubted, now)
         });
