@@ -33,8 +33,9 @@ REFUSED |= {"sign_on", "sign_off", "begin_sign_on", "finish_sign_on", "recognise
 # This one needs a BMC that answers, but its dry run does not ask the BMC.
 REFUSED_UNLESS_DRY = {"locate_machine"}
 # These need a BMC that answers by Redfish.
-REFUSED |= {"get_bios", "check_bmc", "confirm_flash_ended"}
+REFUSED |= {"get_bios", "get_raid", "check_bmc", "confirm_flash_ended"}
 REFUSED |= {"get_console_host_key"}  # It needs a BMC with SSH.
+REFUSED |= {"get_name_handover"}  # It needs a DNS server.
 REFUSED |= {"confirm_node_off"}  # It needs a node that was removed.
 REFUSED |= {"finish_ca_rotation"}  # It needs the digest of a new CA.
 NOT_GENERATED |= {"begin_ca_rotation", "finish_ca_rotation"}
@@ -54,6 +55,7 @@ BEFORE = {
     **dict.fromkeys(["get_install", "cancel_install", "explain_boot", "get_machine"], [INSTALL]),
     "get_timeline": [INSTALL, ("DELETE", "machines/m1/install", None)],
     "apply_bios": [("PATCH", "machines/m1", {"params": {"bios-settings": {"Sriov": "Enabled"}}})],
+    "apply_raid": [("PATCH", "machines/m1", {"params": {"raid-volumes": [{"level": 1, "drives": 2}]}})],
     "cancel_power": [("POST", "machines/m1/power", {"action": "on"})],
     "get_hardware": [("POST", f"discovered/{NEW_MAC}/accept", {"same_as": "m1"})],
     "unlock_machine": [("PUT", "machines/m1/lock", {})],
@@ -142,7 +144,7 @@ class Tester:
             node.name_controller()
         if name.endswith(("_machine_health", "_machine_firmware", "_bmc_events", "locate_machine")):
             node.name_controller()
-        if name in ["apply_bios", "update_firmware"]:
+        if name in ["apply_bios", "apply_raid", "rotate_bmc_password", "update_firmware"]:
             node.name_redfish_bmc()
             node.call("PUT", f"{API}/artifacts/firmware/bios.bin", data=FILE)
         if name.endswith(("_console", "_deleted_secrets")):

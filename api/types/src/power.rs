@@ -265,6 +265,8 @@ answers! {
         pub is_password_in_doubt?: bool,
         /// Whether Muster logs in with an earlier password, because the one that was given last does not work.
         pub uses_earlier_password?: bool,
+        /// In the answer to a request: who uses the machine, and whether a new BMC password will lack a backup.
+        pub warnings?: Vec<String> = ["machine `m1` is in use; this request can shut down its OS"],
     }
 
     /// A power action on a machine, and its progress.

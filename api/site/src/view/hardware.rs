@@ -57,6 +57,7 @@ pub fn power(state: &State, power: &Power) -> power::Power {
         cause: power.problem.as_ref().map(|it| it.cause.into()),
         problem: power.problem.as_ref().map(|it| it.detail.clone()),
         order,
+        warnings: Vec::new(),
     }
 }
 
