@@ -183,7 +183,16 @@ impl Sample<'_> {
         if is_step {
             // A step does exactly one thing, and only some have a time-out.
             let things = [
-                "task", "workflow", "install", "boot", "reboot", "power", "bios", "firmware",
+                "task",
+                "workflow",
+                "install",
+                "boot",
+                "reboot",
+                "power",
+                "bios",
+                "firmware",
+                "bmc_password",
+                "raid",
                 "approve",
             ];
             fields.retain(|name, _| !things.contains(&name.as_str()));
@@ -323,6 +332,9 @@ impl Sample<'_> {
             assert_eq!(stored, "<secure>", "{path}");
         } else if path == "webhook.headers" {
             assert_eq!(stored, json!({"Authorization": "<secure>"}), "{path}");
+        } else if path.ends_with(".diskless") {
+            // The examples of all fields together must be valid, and `installs` is on. A flag that is off is not shown.
+            assert_eq!((example.as_bool(), stored), (Some(false), Value::Null));
         } else if schema["writeOnly"] != true {
             assert_eq!(stored, example, "{path}");
         }
