@@ -63,10 +63,13 @@ export default defineConfig({
   // The Content-Security-Policy allows nothing inline.
   build: {
     outDir: OUT,
-    target: 'es2022',
+    // The browsers that the manual names. For older ones, `light-dark()` would be rewritten.
+    target: ['chrome123', 'edge123', 'firefox124', 'safari17.5'],
     assetsInlineLimit: 0,
     modulePreload: false,
     cssCodeSplit: false,
     reportCompressedSize: false,
+    chunkSizeWarningLimit: 600,
+    rolldownOptions: { checks: { bundlerTimings: false } },
   },
 });

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Installs what building, the demo and the tests need on Debian 12 beside git, make and Rust.
+# Installs what building, the demo and the tests need on Debian 12 beside git, make, Rust and Node.js.
 #
 # Says what apt-get will do before it does it, and does nothing when all is there. Without apt, it names what is missing.
 # `setup.sh build` installs only what compiling needs. The other lists add to that:
@@ -17,7 +17,6 @@ set -euo pipefail
 build=(
     g++             # RocksDB is C++
     libclang-dev    # bindgen reads RocksDB's C header with it
-    npm             # builds the console; Debian's package conflicts with other builds of Node.js
 )
 package=(
     xz-utils        # packs the .deb
@@ -164,7 +163,7 @@ esac
 # A program that shows that a package is there, however it was installed. Other packages must come from Debian,
 # because the tests use their files at Debian's paths.
 declare -A signs=(
-    [g++]=c++ [xz-utils]=xz [python3]=python3 [rsync]=rsync [npm]=npm [rpm]=rpmbuild [util-linux]=unshare [mount]=mount
+    [g++]=c++ [xz-utils]=xz [python3]=python3 [rsync]=rsync [rpm]=rpmbuild [util-linux]=unshare [mount]=mount
     [qemu-system-x86]=qemu-system-x86_64 [iproute2]=ip [curl]=curl
     [nftables]=nft [wget]=wget [shellcheck]=shellcheck [jq]=jq [openssl]=openssl [zsh]=zsh [fish]=fish
     [xorriso]=xorriso [gpg]=gpg [gpgv]=gpgv [openssh-client]=ssh [tcpdump]=tcpdump [ansible-core]=ansible-playbook
@@ -182,13 +181,15 @@ has_libclang() {
     return 1
 }
 
-# RHEL 9 and Ubuntu 22.04 install an older one by default.
+# It is not installed from here, because the packages of distributions are too old.
 check_node() {
-    local needed=18.18 found
-    found=$(node --version 2>/dev/null) || return 0
+    local needed=26 found
+    if ! found=$(node --version 2>/dev/null) || ! command -v npm >/dev/null; then
+        echo "setup: Node.js or npm is missing; install Node.js $needed or later, which builds the console" >&2
+        exit 1
+    fi
     ! printf '%s\n' $needed "${found#v}" | sort --version-sort --check=quiet || return 0
     echo "setup: Node.js $found is too old for the console; install $needed or later" >&2
-    ! command -v dnf >/dev/null || echo "setup: on RHEL 9, run: sudo dnf module switch-to nodejs:20" >&2
     exit 1
 }
 
@@ -214,7 +215,7 @@ if ! has_apt; then
         echo "  $package${signs[$package]:+, for the program ${signs[$package]}}" >&2
     done
     if command -v dnf >/dev/null; then
-        echo "setup: for the build and the demo, run: sudo dnf install gcc-c++ clang-devel npm iproute util-linux /usr/bin/curl" >&2
+        echo "setup: for the build and the demo, run: sudo dnf install gcc-c++ clang-devel iproute util-linux /usr/bin/curl" >&2
     fi
     [[ ${1:-} =~ ^(build|simulated)$ ]] ||
         echo "setup: the build, the demo and \`cargo test\` work on any Linux; the other tests need Debian 12" >&2
@@ -261,5 +262,4 @@ if command -v systemctl >/dev/null; then
         [[ " ${missing[*]} " != *" ${pair%:*} "* ]] || systemctl disable --quiet "${pair#*:}" || true
     done
 fi
-check_node
 echo "setup: done"

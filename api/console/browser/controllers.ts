@@ -2,8 +2,8 @@
 
 import { createServer } from 'node:https';
 import { text } from 'node:stream/consumers';
-import { api } from './lab';
-import { CERTIFICATE, KEY_PAIR } from './provider';
+import { api } from './lab.ts';
+import { CERTIFICATE, KEY_PAIR } from './provider.ts';
 
 const [HOST, PORT] = ['10.77.0.3', 9444];
 export const BMC_PASSWORD = 'nine-grey-storks';

@@ -3,20 +3,20 @@
 
 import assert from 'node:assert/strict';
 import type { Browser } from 'playwright-core';
-import { PASSWORD, Tab, api, describeFailure, lab, step, withBrowser, type Chapter } from './lab';
+import { PASSWORD, Tab, api, describeFailure, lab, step, withBrowser, type Chapter } from './lab.ts';
 
 /** The part that stops nodes comes last. */
 const PARTS: Record<string, () => Promise<{ chapters: Chapter[] }>> = {
-  lists: () => import('./day/lists'),
-  search: () => import('./day/search'),
-  why: () => import('./day/why'),
-  forms: () => import('./day/forms'),
-  claims: () => import('./day/claims'),
-  lifecycle: () => import('./day/lifecycle'),
-  hardware: () => import('./day/hardware'),
-  marks: () => import('./day/marks'),
-  'first-hour': () => import('./day/first-hour'),
-  site: () => import('./day/site'),
+  lists: () => import('./day/lists.ts'),
+  search: () => import('./day/search.ts'),
+  why: () => import('./day/why.ts'),
+  forms: () => import('./day/forms.ts'),
+  claims: () => import('./day/claims.ts'),
+  lifecycle: () => import('./day/lifecycle.ts'),
+  hardware: () => import('./day/hardware.ts'),
+  marks: () => import('./day/marks.ts'),
+  'first-hour': () => import('./day/first-hour.ts'),
+  site: () => import('./day/site.ts'),
 };
 
 const SUBNET = { name: 'lab', cidr: '10.77.0.0/24', pools: ['10.77.0.100-10.77.0.199'] };

@@ -1,6 +1,6 @@
 // A part of the story: a machine gets its agent, and a workflow asks, fails, and is run again.
 
-import { MARKUP, api, enroll, uploadAgent, type Tab } from './lab';
+import { MARKUP, api, enroll, uploadAgent, type Tab } from './lab.ts';
 
 export async function runsAJob(tab: Tab) {
   const { page } = tab;

@@ -6,8 +6,8 @@ import { readFileSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import { AxeBuilder } from '@axe-core/playwright';
 import type { Browser, BrowserContextOptions, Page } from 'playwright-core';
-import { takeSavedFile } from './downloads';
-import { IS_FIREFOX, launch } from './launch';
+import { takeSavedFile } from './downloads.ts';
+import { IS_FIREFOX, launch } from './launch.ts';
 
 const { CONSOLE_URL = '', CONSOLE_DATA_DIR = '', CONSOLE_FAILURES = '' } = process.env;
 export const HOME = CONSOLE_URL;

@@ -3,7 +3,7 @@
 import { execFileSync } from 'node:child_process';
 import { X509Certificate, createHash } from 'node:crypto';
 import { chromium, firefox, type Browser } from 'playwright-core';
-import { DOWNLOADS } from './downloads';
+import { DOWNLOADS } from './downloads.ts';
 
 const PROGRAM = process.env.CONSOLE_BROWSER || 'chromium';
 export const IS_FIREFOX = PROGRAM.includes('firefox');

@@ -1,7 +1,7 @@
 // Prints how fast the console is on the site of `addHall`. A busy host is slow, so no time fails the script.
 
 import type { Locator } from 'playwright-core';
-import { HOME, type Tab } from './lab';
+import { HOME, type Tab } from './lab.ts';
 
 /** The last machine of the hall. */
 const LAST = { name: 'r349-m40', mac: '52:54:00:01:27:0f' };

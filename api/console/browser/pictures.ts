@@ -1,9 +1,9 @@
 // Takes a picture of every page: on an empty site, a normal one and a large one, in two widths and both themes.
 // With `CONSOLE_PICTURES=FOLDER` it takes whole pages of one site with 200 machines instead, wide and on a phone.
 
-import { HOME, PASSWORD, Tab, withBrowser } from './lab';
-import { measure } from './measure';
-import { addHall, addRacks, growTo200 } from './sites';
+import { HOME, PASSWORD, Tab, withBrowser } from './lab.ts';
+import { measure } from './measure.ts';
+import { addHall, addRacks, growTo200 } from './sites.ts';
 
 /** The window grows with a page, up to this height. */
 const HEIGHT_MAX = 2400;

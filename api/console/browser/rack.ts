@@ -1,8 +1,8 @@
 // A part of the story: a new rack comes with a sheet, is switched on and discovered, and is installed.
 
 import assert from 'node:assert/strict';
-import { BMC_PASSWORD, addBmc, busy, controllerOf, running } from './controllers';
-import { MARKUP, api, lab, report as reportHardware, type Tab } from './lab';
+import { BMC_PASSWORD, addBmc, busy, controllerOf, running } from './controllers.ts';
+import { MARKUP, api, lab, report as reportHardware, type Tab } from './lab.ts';
 
 const mac = (slot: number) => `52:54:00:09:00:0${slot}`;
 

@@ -1,7 +1,7 @@
 // The sites of which `pictures.ts` takes pictures.
 
-import { addBmc, faulty, running } from './controllers';
-import { agentOf, api, askForScript, discovering, lab, report, type Tab } from './lab';
+import { addBmc, faulty, running } from './controllers.ts';
+import { agentOf, api, askForScript, discovering, lab, report, type Tab } from './lab.ts';
 
 const SUBNET = {
   kind: 'subnet',

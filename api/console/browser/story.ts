@@ -6,10 +6,10 @@ import { execFileSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import type { Browser } from 'playwright-core';
-import { runsAJob } from './jobs';
-import { HOME, MARKUP, PASSWORD, Tab, api, lab, step, withBrowser } from './lab';
-import { CERTIFICATE, ISSUER } from './provider';
-import { acceptsMachines, importsASheet, installsByPower, switchesMachines } from './rack';
+import { runsAJob } from './jobs.ts';
+import { HOME, MARKUP, PASSWORD, Tab, api, lab, step, withBrowser } from './lab.ts';
+import { CERTIFICATE, ISSUER } from './provider.ts';
+import { acceptsMachines, importsASheet, installsByPower, switchesMachines } from './rack.ts';
 
 /** That of the simulated machine of `lab boot 1`. */
 const MAC = '02:6d:08:00:00:01';

@@ -24,12 +24,8 @@ pub fn run(cluster: &Cluster, script: &str) -> Result<()> {
     let desk = cluster.lab().host("desk", Some([10, 77, 0, 3].into()))?;
     let first = cluster.node(0);
     let mut child = desk
-        .command(console.join("node_modules/.bin/vite-node"))
-        .args([
-            "--config",
-            "browser/vite.config.ts",
-            &format!("browser/{script}.ts"),
-        ])
+        .command("node")
+        .arg(format!("browser/{script}.ts"))
         .current_dir(&console)
         .env("CONSOLE_URL", format!("https://{}:8092", first.address()))
         .env("CONSOLE_DATA_DIR", first.data_dir())

@@ -1,7 +1,7 @@
 // Machines are offered in a pool, claimed, released and withdrawn, and each page says who holds what.
 
 import assert from 'node:assert/strict';
-import { USER_PASSWORD, addUser, agentOf, api, type Tab } from '../lab';
+import { USER_PASSWORD, addUser, agentOf, api, type Tab } from '../lab.ts';
 
 let lastMac = 0;
 const nextMac = () => `52:54:00:86:00:${(++lastMac).toString(16).padStart(2, '0')}`;

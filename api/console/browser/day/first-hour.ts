@@ -1,8 +1,8 @@
 // The first hour beside a router: the site file, a boot in proxy mode, the disk of an install, and a better name.
 
 import assert from 'node:assert/strict';
-import { discover, lease, takeFrom } from '../dhcp';
-import { HOME, api, askForScript, discovering, report, type Tab } from '../lab';
+import { discover, lease, takeFrom } from '../dhcp.ts';
+import { HOME, api, askForScript, discovering, report, type Tab } from '../lab.ts';
 
 const DESK = '10.77.0.3';
 const KEY = 'ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIOMqqnkVzrm0SdG6UOoqKLsabgH5C9okWi0dh2l9GKJl ana';

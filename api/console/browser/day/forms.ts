@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import type { Locator } from 'playwright-core';
-import { agentOf, api, type Tab } from '../lab';
+import { agentOf, api, type Tab } from '../lab.ts';
 
 const field = (place: Pick<Locator, 'getByLabel'>, label: string) => place.getByLabel(label, { exact: true });
 const group = (tab: Tab, name: string) => tab.page.getByRole('group', { name, exact: true });

@@ -1,7 +1,7 @@
 // The health, the BIOS settings and the serial console of a machine.
 
-import { addBmc, controllerOf, faulty } from '../controllers';
-import { MARKUP, api, type Tab } from '../lab';
+import { addBmc, controllerOf, faulty } from '../controllers.ts';
+import { MARKUP, api, type Tab } from '../lab.ts';
 
 async function addMachine(name: string, mac: string, params = {}) {
   await api('POST', '/machines', { name, macs: [mac], params });

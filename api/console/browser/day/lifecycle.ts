@@ -1,7 +1,7 @@
 // A machine is installed, repaired and retired, and each review says what becomes of its disk.
 
 import assert from 'node:assert/strict';
-import { agentOf, api, lab, type Tab } from '../lab';
+import { agentOf, api, lab, type Tab } from '../lab.ts';
 
 const INSTALL = { bootenv: 'lab-install' };
 

@@ -1,8 +1,8 @@
 // A person works with lists of machines: ticks them, sorts and exports them, and changes many at once.
 
 import assert from 'node:assert/strict';
-import { lease } from '../dhcp';
-import { PASSWORD, USER_PASSWORD, addUser, api, discovering, report, type Tab } from '../lab';
+import { lease } from '../dhcp.ts';
+import { PASSWORD, USER_PASSWORD, addUser, api, discovering, report, type Tab } from '../lab.ts';
 
 let lastMac = 0;
 const nextMac = () => `52:54:00:81:00:${(++lastMac).toString(16).padStart(2, '0')}`;

@@ -1,7 +1,7 @@
 // The MACs and serials that machines once had.
 
 import assert from 'node:assert/strict';
-import { api, type Tab } from '../lab';
+import { api, type Tab } from '../lab.ts';
 
 async function addAndDelete(name: string, mac: string) {
   await api('POST', '/machines', { name, macs: [mac] });

@@ -2,7 +2,7 @@
 
 import assert from 'node:assert/strict';
 import type { Browser } from 'playwright-core';
-import { MARKUP, PASSWORD, Tab, api, discovering, report } from '../lab';
+import { MARKUP, PASSWORD, Tab, api, discovering, report } from '../lab.ts';
 
 const MACHINE_MAC = '02:6d:82:00:00:01';
 const PRINTER_MAC = '02:6d:82:00:0a:bc';

@@ -2,8 +2,8 @@
 
 import assert from 'node:assert/strict';
 import type { Browser } from 'playwright-core';
-import { lease } from '../dhcp';
-import { HOME, PATIENCE_MS, Tab, USER_PASSWORD, addUser, api, lab } from '../lab';
+import { lease } from '../dhcp.ts';
+import { HOME, PATIENCE_MS, Tab, USER_PASSWORD, addUser, api, lab } from '../lab.ts';
 
 /** What a browser logs while nodes are away. One that is not yet in service answers without CORS headers. */
 const OUTAGE = /net::ERR_|CORS request did not succeed|healthz.*Allow-Origin|status of 50[34]/;

@@ -2,10 +2,10 @@
 
 import assert from 'node:assert/strict';
 import { X509Certificate } from 'node:crypto';
-import { BMC_PASSWORD, controllerOf, running } from '../controllers';
-import { discover, lease } from '../dhcp';
-import { agentOf, api, type Tab } from '../lab';
-import { CERTIFICATE } from '../provider';
+import { BMC_PASSWORD, controllerOf, running } from '../controllers.ts';
+import { discover, lease } from '../dhcp.ts';
+import { agentOf, api, type Tab } from '../lab.ts';
+import { CERTIFICATE } from '../provider.ts';
 
 const mac = (slot: number) => `52:54:00:84:00:0${slot}`;
 const add = (name: string, slot: number, fields = {}) =>

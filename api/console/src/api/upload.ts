@@ -1,7 +1,7 @@
 // Uploads a file by the protocol of tus.io. A node keeps what it has got, so the same file goes on where it stopped.
 
-import { sha256 } from '@noble/hashes/sha2';
-import { bytesToHex } from '@noble/hashes/utils';
+import { sha256 } from '@noble/hashes/sha2.js';
+import { bytesToHex } from '@noble/hashes/utils.js';
 import { pause, problemOf, send } from './request';
 
 const PIECE = 8 << 20;

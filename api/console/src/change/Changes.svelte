@@ -83,7 +83,7 @@
   </div>
 {/each}
 {#if groups.length > most}
-  {@const left = groups.slice(most).flatMap((it) => it.names).length}
+  {const left = $derived(groups.slice(most).flatMap((it) => it.names).length)}
   <p>
     <button type="button" class="quiet" onclick={() => (most = Infinity)}>Show {count(left, 'more change')}</button>
   </p>

@@ -34,9 +34,9 @@
 {/if}
 {#if pool}<button onclick={() => (claiming = { pool, names: namesOf(free) })}>Claim…</button>{/if}
 <PooledActions items={machines.flatMap(pooledOf)} chosen={machines.length} />
-{#if releasable.length}<button onclick={() => propose(sparing(namesOf(releasable), release, machines.length))}
-    >Release…</button
-  >{/if}
+{#if releasable.length}<button onclick={() => propose(sparing(namesOf(releasable), release, machines.length))}>
+    Release…
+  </button>{/if}
 {#if withdrawable.length}<button onclick={() => propose(withdraw(namesOf(withdrawable)))}>Withdraw…</button>{/if}
 
 {#if offering}<OfferDialog names={offering} onclose={() => (offering = undefined)} />{/if}

@@ -20,7 +20,7 @@
 {#if effects.length}
   <ul class="list" aria-label="Plan">
     {#each LOOKS as { effect, tone, word } (effect)}
-      {@const affected = effects.filter((planned) => planned.effect === effect)}
+      {const affected = $derived(effects.filter((planned) => planned.effect === effect))}
       {#each groupBy(affected, (planned) => planned.detail) as [detail, alike] (detail)}
         <li>
           <Status {tone}>{word}:</Status>

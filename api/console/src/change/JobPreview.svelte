@@ -21,8 +21,8 @@
 {/if}
 <ol class="stack">
   {#each job.steps as step, at (at)}
-    {@const { name, at_once, destroys } = step}
-    {@const own = shown?.steps.find((it) => it.step === at)}
+    {const { name, at_once, destroys } = $derived(step)}
+    {const own = $derived(shown?.steps.find((it) => it.step === at))}
     <li>
       <strong>{name}</strong>
       <span class="muted">· {at_once ? `${count(at_once, 'machine')} at a time` : 'all in parallel'}</span>

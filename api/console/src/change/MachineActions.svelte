@@ -88,10 +88,10 @@
       <label class="field"><span>Reason</span><input bind:value={text} placeholder="Runs the database" /></label>
       <p class="muted">Nobody can change, install or delete a locked machine.</p>
     {:else}
-      <label class="field"
-        ><span>Labels</span><textarea bind:value={text} rows="3" required spellcheck="false" placeholder="rack=r12"
-        ></textarea></label
-      >
+      <label class="field">
+        <span>Labels</span><textarea bind:value={text} rows="3" required spellcheck="false" placeholder="rack=r12"
+        ></textarea>
+      </label>
       <p class="muted">One on each line: <code>name=value</code> sets a label, and <code>name-</code> removes it.</p>
       {#if mistake}<Notice tone="failed" text={mistake} />{/if}
     {/if}

@@ -28,18 +28,19 @@
 </label>
 <div class="found">
   {#each found.slice(0, SHOWN) as name (name)}
-    <label class="choice"
-      ><input type="checkbox" checked={names.includes(name)} onchange={() => toggle(name)} /> {name}</label
-    >
+    <label class="choice">
+      <input type="checkbox" checked={names.includes(name)} onchange={() => toggle(name)} />
+      {name}
+    </label>
   {:else}
     <span class="muted">No machine fits.</span>
   {/each}
   {#if found.length > SHOWN}<span class="muted">and {number(found.length - SHOWN)} more</span>{/if}
 </div>
 <div class="row">
-  {#if found.length > 1}<button type="button" onclick={() => (names = found)}
-      >Choose all {number(found.length)} that fit</button
-    >{/if}
+  {#if found.length > 1}<button type="button" onclick={() => (names = found)}>
+      Choose all {number(found.length)} that fit
+    </button>{/if}
   {#if names.length}
     <button type="button" onclick={() => (names = [])}>Choose none</button>
     <div>Chosen: <Names {names} /></div>

@@ -8,7 +8,7 @@
 </script>
 
 {#if names.length}
-  <Notice tone="late"
-    >Chosen before, and outside your filter: {count(names.length, 'machine')}, <Names {names} most={20} /></Notice
-  >
+  <Notice tone="late">
+    Chosen before, and outside your filter: {count(names.length, 'machine')}, <Names {names} most={20} />
+  </Notice>
 {/if}

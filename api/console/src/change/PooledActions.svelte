@@ -30,8 +30,9 @@
 {#if manages}<button onclick={() => (transferring = claim?.holder)}>Transfer…</button>{/if}
 {#if pool}<button
     onclick={() => propose({ ...sparing(repaired, (others) => offer(others, pool), chosen), danger: undefined })}
-    >Offer again…</button
-  >{/if}
+  >
+    Offer again…
+  </button>{/if}
 
 {#if extending}<ExtendDialog
     pool={extending.pool}

@@ -50,8 +50,9 @@
           <input type="radio" name="given" value={true} bind:group={isGiven} />
           <span>Give it <span class="muted">before other profiles, so that its params count</span></span>
         </label>
-        <label class="choice"><input type="radio" name="given" value={false} bind:group={isGiven} /> Take it away</label
-        >
+        <label class="choice">
+          <input type="radio" name="given" value={false} bind:group={isGiven} /> Take it away
+        </label>
       </div>
     {:else}
       <Empty text="There are no profiles yet. A profile has the params that several machines share.">

@@ -54,8 +54,8 @@
     <span>User data</span>
     <textarea bind:value={userData} rows="3" spellcheck="false" placeholder={KEPT}></textarea>
   </label>
-  <label class="choice"
-    ><input type="checkbox" bind:checked={power} /> Boot them from the network through their BMCs</label
-  >
+  <label class="choice">
+    <input type="checkbox" bind:checked={power} /> Boot them from the network through their BMCs
+  </label>
   {#snippet buttons()}<button class="primary">Review…</button>{/snippet}
 </Dialog>

@@ -93,10 +93,9 @@
     {#if phase === 'ended'}<Notice tone="late" text="{many} done, {outcome.refused.length} refused." />{/if}
     {#if phase !== 'ended'}<Outside names={outside} />{/if}
     {#if losing && phase !== 'ended'}
-      <Notice tone="failed"
-        ><strong>{count(losing, 'machine already has', 'machines already have')} an OS and will be erased.</strong
-        ></Notice
-      >
+      <Notice tone="failed">
+        <strong>{count(losing, 'machine already has', 'machines already have')} an OS and will be erased.</strong>
+      </Notice>
     {/if}
     <Effects effects={outcome.effects} />
     {#if hasPlan && outcome.changes.length}
@@ -115,19 +114,19 @@
     {#if danger && many && phase !== 'ended'}<Notice tone="late" text={danger} />{/if}
   {/if}
   {#if plan.takesForce && (isUnrenderable || force) && phase !== 'ended'}
-    <label class="choice"
-      ><input type="checkbox" bind:checked={force} disabled={phase === 'writing'} /> Do it although machines could not boot</label
-    >
+    <label class="choice">
+      <input type="checkbox" bind:checked={force} disabled={phase === 'writing'} /> Do it although machines could not boot
+    </label>
   {/if}
   {#if (protectedNames.length || overridden.length) && phase !== 'ended'}
-    <label class="choice"
-      ><input
+    <label class="choice">
+      <input
         type="checkbox"
         checked={overridden.length > 0}
         onchange={(event) => (overridden = event.currentTarget.checked ? protectedNames : [])}
         disabled={phase === 'writing'}
-      /> Override the protection of machines in use</label
-    >
+      /> Override the protection of machines in use
+    </label>
   {/if}
   <h3>The same on the command line</h3>
   {#if plan.command.includes('PRIVATE KEY')}

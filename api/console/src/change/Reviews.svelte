@@ -21,7 +21,7 @@
 </script>
 
 {#if review.plan}{#key review.plan}<Review plan={review.plan} />{/key}{/if}
-<div role="status" class:done={review.done}>
+<div role="status" class={{ done: review.done }}>
   {#if review.done}<Status tone="good">{review.done}</Status>{/if}
 </div>
 

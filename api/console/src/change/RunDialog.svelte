@@ -84,19 +84,19 @@
 </script>
 
 {#snippet options(label: string, items: { name: string }[])}
-  {#if items.length}<optgroup {label}
-      >{#each items as { name } (name)}<option>{name}</option>{/each}</optgroup
-    >{/if}
+  {#if items.length}<optgroup {label}>
+      {#each items as { name } (name)}<option>{name}</option>{/each}
+    </optgroup>{/if}
 {/snippet}
 
 <Dialog title="Run" {onclose} onsubmit={() => (isCommand ? reviewCommand() : reviewJob())}>
   <Loaded answer={known}>
     {#if !workflows.length && !tasks.length}
-      {@const mayAdd = session.offers('write', 'content')}
+      {const mayAdd = $derived(session.offers('write', 'content'))}
       <Empty text="There is no task or workflow that you can see. Muster brings some in the content pack «operations».">
-        {#if mayAdd}<button type="button" onclick={() => propose(installContent('operations'))}
-            >Add the built-in tasks…</button
-          >{/if}
+        {#if mayAdd}<button type="button" onclick={() => propose(installContent('operations'))}>
+            Add the built-in tasks…
+          </button>{/if}
       </Empty>
     {/if}
     {#if workflows.length || tasks.length || mayExec}
@@ -121,15 +121,15 @@
             : 'If empty: one where a step destroys or reboots, else all. A limit in the workflow applies.'}
         </p>
         {#if !isCommand}
-          <label class="choice"
-            ><input type="number" min="0" bind:value={tolerate} /> may fail before the job pauses</label
-          >
+          <label class="choice">
+            <input type="number" min="0" bind:value={tolerate} /> may fail before the job pauses
+          </label>
         {/if}
       {/if}
       {#if session.may('power', 'machines') && !isCommand}
-        <label class="choice"
-          ><input type="checkbox" bind:checked={power} /> Use BMCs for the steps that install or boot</label
-        >
+        <label class="choice">
+          <input type="checkbox" bind:checked={power} /> Use BMCs for the steps that install or boot
+        </label>
       {/if}
       <Mistakes {faults} fields={[isCommand ? { path: 'command' } : params]} />
     {/if}

@@ -38,8 +38,8 @@
 </script>
 
 {#each ACTIONS as action (action.field)}
-  {@const unmarked = namesOf((machine) => !machine[action.field])}
-  {@const marked = namesOf((machine) => machine[action.field])}
+  {const unmarked = $derived(namesOf((machine) => !machine[action.field]))}
+  {const marked = $derived(namesOf((machine) => machine[action.field]))}
   {#if unmarked.length}<button onclick={() => (asked = { ...action, names: unmarked })}>{action.title}…</button>{/if}
   {#if marked.length}<button onclick={() => propose(action.end(marked))}>{action.endTitle}…</button>{/if}
 {/each}

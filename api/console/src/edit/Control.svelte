@@ -44,8 +44,9 @@
 {#if control === 'choice'}
   <select {...common} disabled={isReadOnly}>
     <option value="">{schema.default == null ? 'Not set' : `Default (${choiceWord(schema.default)})`}</option>
-    {#each choicesOf(schema) ?? [] as choice (choice)}<option value={String(choice)}>{choiceWord(choice)}</option
-      >{/each}
+    {#each choicesOf(schema) ?? [] as choice (choice)}<option value={String(choice)}>
+        {choiceWord(choice)}
+      </option>{/each}
   </select>
 {:else if control === 'word' || control === 'number'}
   <input
@@ -57,9 +58,9 @@
     autocapitalize="off"
   />
   {#if suggested}
-    <datalist id="{id}-offers"
-      >{#each suggested as value (value)}<option {value}></option>{/each}</datalist
-    >
+    <datalist id="{id}-offers">
+      {#each suggested as value (value)}<option {value}></option>{/each}
+    </datalist>
   {/if}
 {:else}
   <textarea {...common} {...typed} {rows}></textarea>

@@ -42,10 +42,7 @@
 </script>
 
 <div
-  class="field"
-  class:compact={isCompact}
-  class:broad={isGroup}
-  class:parted={shape}
+  class={['field', { compact: isCompact, broad: isGroup, parted: shape }]}
   role={isGroup ? 'group' : undefined}
   aria-labelledby={isGroup ? `${id}-label` : undefined}
   aria-describedby={isGroup ? describedBy : undefined}
@@ -56,9 +53,9 @@
     {#if isGroup}
       <strong id="{id}-label">{field.label}</strong>
     {:else}
-      <label for={id}
-        ><strong>{field.label}</strong>{#if field.isParam}&nbsp;<code>{field.name}</code>{/if}</label
-      >
+      <label for={id}>
+        <strong>{field.label}</strong>{#if field.isParam}&nbsp;<code>{field.name}</code>{/if}
+      </label>
     {/if}
     {#if field.isRequired && !isReadOnly}<span class="muted">required</span>{/if}
     <p class="muted" id="{id}-about">

@@ -28,7 +28,7 @@
   {#snippet children({ items, isWhole })}
     <ol class="list narrow">
       {#each items as version, at (`${version.revision}${version.action}`)}
-        {@const isDeleted = version.action === 'deleted'}
+        {const isDeleted = $derived(version.action === 'deleted')}
         <li class="stack">
           <div class="row">
             <p class="grow">
@@ -41,8 +41,10 @@
             {:else if canWrite && !isDeleted}
               <button
                 aria-label="Revert to revision {version.revision}"
-                onclick={() => propose(revert(kind, key, version.revision))}>Revert…</button
+                onclick={() => propose(revert(kind, key, version.revision))}
               >
+                Revert…
+              </button>
             {/if}
           </div>
           <Lines lines={isDeleted ? linesOf(version.object, null, 1) : linesOf(version.before, version.object, 1)} />

@@ -152,14 +152,18 @@
       type="button"
       class="chip"
       aria-pressed={source === undefined}
-      onclick={() => source === undefined || show(false)}>Form</button
+      onclick={() => source === undefined || show(false)}
     >
+      Form
+    </button>
     <button
       type="button"
       class="chip"
       aria-pressed={source !== undefined}
-      onclick={() => source !== undefined || show(true)}>YAML</button
+      onclick={() => source !== undefined || show(true)}
     >
+      YAML
+    </button>
   </div>
   {#if source === undefined}
     <div>{@render inputs(true)}</div>
@@ -183,9 +187,9 @@
       <Notice tone="late">
         Somebody has changed {theirs.length ? theirs.map(labelOf).join(', ') : `this ${kind.one}`} since you began.
         <button type="button" class="quiet" onclick={() => begin(stored)}>Take their version</button>
-        <button type="button" class="quiet" onclick={() => (base = { ...base, revision: stored?.revision })}
-          >Put my changes on top</button
-        >
+        <button type="button" class="quiet" onclick={() => (base = { ...base, revision: stored?.revision })}>
+          Put my changes on top
+        </button>
       </Notice>
     </div>
   {/if}

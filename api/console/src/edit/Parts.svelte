@@ -89,11 +89,9 @@
 {:else}
   <div class="stack" bind:this={host}>
     {#each parts as part, at (part.id)}
-      {@const own = part.shape ? faultsBeside(faultsIn(faults, part.path), partsOf(part, texts)) : []}
+      {const own = $derived(part.shape ? faultsBeside(faultsIn(faults, part.path), partsOf(part, texts)) : [])}
       <div
-        class="part"
-        class:pair={field.shape === 'pairs' || field.shape === 'pools'}
-        class:boxed={field.shape === 'rows'}
+        class={['part', { pair: field.shape === 'pairs' || field.shape === 'pools', boxed: field.shape === 'rows' }]}
         role={part.shape && 'group'}
         aria-label={part.shape && part.label}
         aria-describedby={part.shape && `${id}-${at}`}
@@ -109,13 +107,13 @@
         </div>
         {#if !isReadOnly}
           {#if at > 0 && field.shape === 'rows'}
-            <button type="button" class="quiet" onclick={() => moveUp(at)}
-              >Move up<span class="unseen">: {part.label}</span></button
-            >
+            <button type="button" class="quiet" onclick={() => moveUp(at)}>
+              Move up<span class="unseen">: {part.label}</span>
+            </button>
           {/if}
-          <button type="button" class="quiet" onclick={() => remove(part.name)}
-            >Remove<span class="unseen">: {part.label}</span></button
-          >
+          <button type="button" class="quiet" onclick={() => remove(part.name)}>
+            Remove<span class="unseen">: {part.label}</span>
+          </button>
         {/if}
       </div>
     {/each}

@@ -74,9 +74,9 @@
     <div class="row">
       <h2 class="grow">Text</h2>
       {#if isChanged}<button onclick={begin}>Discard</button>{/if}
-      {#if mayWrite}<button class="primary" disabled={!canWrite || !isChanged || isOutdated} onclick={review}
-          >Review…</button
-        >{/if}
+      {#if mayWrite}<button class="primary" disabled={!canWrite || !isChanged || isOutdated} onclick={review}>
+          Review…
+        </button>{/if}
     </div>
     {#if isOutdated && isChanged}
       <Notice tone="late">

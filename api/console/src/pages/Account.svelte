@@ -37,9 +37,9 @@
   </ul>
   <p><a href="/docs" target="_blank">The API</a> · <a href="/assets/licences.txt" target="_blank">Licences</a></p>
   {#snippet buttons()}
-    <button type="button" class="primary" disabled={isLeaving} onclick={() => ((isLeaving = true), session.signOut())}
-      >Sign out</button
-    >
+    <button type="button" class="primary" disabled={isLeaving} onclick={() => ((isLeaving = true), session.signOut())}>
+      Sign out
+    </button>
   {/snippet}
 </Dialog>
 

@@ -62,10 +62,11 @@
         : [null, object];
 </script>
 
-<Heading title="Audit log"
-  >{#snippet beside()}<span class="muted">{frozen ? 'Stands still while an entry is open' : 'The newest first'}</span
-    >{/snippet}</Heading
->
+<Heading title="Audit log">
+  {#snippet beside()}<span class="muted">
+      {frozen ? 'Stands still while an entry is open' : 'The newest first'}
+    </span>{/snippet}
+</Heading>
 
 <div class="row">
   {#each Object.entries(TEXTS) as [name, label], at (name)}
@@ -80,11 +81,11 @@
       onchange={(event) => filter(name, event.currentTarget.value)}
     />
   {/each}
-  <datalist id="kinds"
-    >{#each [...kinds.map((it) => it.one), 'install', 'power', 'lock', 'job', 'run', 'agent', 'discovered', 'token', 'node'] as it (it)}<option
+  <datalist id="kinds">
+    {#each [...kinds.map((it) => it.one), 'install', 'power', 'lock', 'job', 'run', 'agent', 'discovered', 'token', 'node'] as it (it)}<option
         value={it}
-      ></option>{/each}</datalist
-  >
+      ></option>{/each}
+  </datalist>
   <select
     aria-label="Outcome"
     value={route.query.outcome ?? ''}
@@ -99,31 +100,31 @@
   {#snippet children({ items, isWhole })}
     <ol class="list">
       {#each frozen ?? items as entry (entry.id)}
-        {@const { id, at, actor, action, kind, outcome, origin, detail } = entry}
-        {@const page = pageOfNamed(kind, entry.key)}
+        {const { id, at, actor, action, kind, outcome, origin, detail } = $derived(entry)}
+        {const page = $derived(pageOfNamed(kind, entry.key))}
         <li>
           <button aria-expanded={opened === id} onclick={() => toggle(id)}>
-            <time class="muted" datetime={at}
-              ><span class="wide">{new Date(at).toLocaleDateString('en-GB', { day: 'numeric', month: 'short' })}</span>
-              {clock(at)}</time
-            >
+            <time class="muted" datetime={at}>
+              <span class="wide">{new Date(at).toLocaleDateString('en-GB', { day: 'numeric', month: 'short' })}</span>
+              {clock(at)}
+            </time>
             <span class="clip">{machineActors.get(actor) ?? actor}</span>
             <span class="clip what">
-              <Status tone={outcome === 'done' ? 'good' : 'failed'}
-                ><span class:unseen={outcome === 'done'}>{capital(outcome)}:</span></Status
-              >
+              <Status tone={outcome === 'done' ? 'good' : 'failed'}>
+                <span class={{ unseen: outcome === 'done' }}>{capital(outcome)}:</span>
+              </Status>
               {action.replaceAll('_', ' ')}
               {kind} <strong>{nameOf(entry)}</strong>
-              <span class="muted"
-                >{entry.changes?.map((it) => it.field).join(', ') || detail || ''}{entry.count
+              <span class="muted">
+                {entry.changes?.map((it) => it.field).join(', ') || detail || ''}{entry.count
                   ? ` (${entry.count} times)`
-                  : ''}</span
-              >
+                  : ''}
+              </span>
             </span>
             <span class="wide clip muted mono">{origin?.address ?? origin?.login ?? ''}</span>
           </button>
           {#if opened === id}
-            {@const [before, after] = sides(entry)}
+            {const [before, after] = $derived(sides(entry))}
             <div class="stack narrow more">
               <p class="muted">
                 {exact(at)} · {id}{machineActors.has(actor) ? ` · ${actor}` : ''}{origin

@@ -74,12 +74,14 @@
   <div class="row">
     {#if racks.length > 1}
       {#each racks.slice(0, RACKS_MAX) as rack (rack)}
-        {@const word = labelWord('rack', rack)}
+        {const word = $derived(labelWord('rack', rack))}
         <a
           class="chip"
           aria-current={termsOf(text).some((it) => it.typed === word)}
-          href={route.with({ q: text === word ? '' : word })}>Rack {rack}</a
+          href={route.with({ q: text === word ? '' : word })}
         >
+          Rack {rack}
+        </a>
       {/each}
     {/if}
     <span class="row legend muted" aria-hidden="true">
@@ -92,22 +94,22 @@
         <div role="row">
           <span role="columnheader" class="wide">Machine</span>
           <span role="columnheader" class="wide">Status</span>
-          <span role="columnheader" class="axis"
-            ><span>0</span><span>{duration(scale / 2)}</span><span>{duration(scale)}</span></span
-          >
+          <span role="columnheader" class="axis">
+            <span>0</span><span>{duration(scale / 2)}</span><span>{duration(scale)}</span>
+          </span>
           <span role="columnheader" class="wide">Node</span>
         </div>
       {/snippet}
       {#snippet row(machine)}
-        {@const lane = laneOf(machine, time.now)}
-        {@const state = stateOf(machine)}
-        {@const cause = causeOf(machine)}
-        <span role="cell" class="clip"
-          ><a class="plain" href={to(['machines', machine.name], { tab: 'boot' })}>{machine.name}</a></span
-        >
+        {const lane = $derived(laneOf(machine, time.now))}
+        {const state = $derived(stateOf(machine))}
+        {const cause = $derived(causeOf(machine))}
+        <span role="cell" class="clip">
+          <a class="plain" href={to(['machines', machine.name], { tab: 'boot' })}>{machine.name}</a>
+        </span>
         <span role="cell" class="two-lines"><MachineState {machine} /></span>
         {#if cause}
-          {@const text = `${cause.title}: ${cause.text.replaceAll('`', '')}`}
+          {const text = $derived(`${cause.title}: ${cause.text.replaceAll('`', '')}`)}
           <span role="cell" class="cause clip" title={text}><Status tone={cause.tone} /> {text}</span>
         {:else}
           <span role="cell" class="lane" data-state={state}>

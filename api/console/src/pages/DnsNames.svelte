@@ -102,9 +102,9 @@
       text="There are no zones yet. A zone is a domain in which machines and clients get names."
       command="muster explain zone"
     >
-      {#if session.offers('write', 'zones')}<a class="button primary" href={to(['objects', 'zones'], { new: 1 })}
-          >Add a zone</a
-        >{/if}
+      {#if session.offers('write', 'zones')}<a class="button primary" href={to(['objects', 'zones'], { new: 1 })}>
+          Add a zone
+        </a>{/if}
     </Empty>
   {:else if lacking}
     <Lacking verb="read" kind={lacking} />
@@ -114,7 +114,7 @@
     {/if}
     <Loaded answer={names}>
       {#snippet children({ items, isWhole })}
-        {@const found = items.filter((item) => words.every((word) => has(item, word)))}
+        {const found = $derived(items.filter((item) => words.every((word) => has(item, word))))}
         {#if !isWhole}
           <Notice tone="late">
             Only the first {number(items.length)} names are searched, sorted and exported here.

@@ -100,9 +100,9 @@
       <Status tone="late">Not live</Status>
     {/if}
   </span>
-  <button class="quiet account" aria-haspopup="dialog" onclick={() => (showsAccount = true)}
-    ><span class="clip">{session.account?.user}</span></button
-  >
+  <button class="quiet account" aria-haspopup="dialog" onclick={() => (showsAccount = true)}>
+    <span class="clip">{session.account?.user}</span>
+  </button>
 </header>
 <SectionMenu {pages} />
 

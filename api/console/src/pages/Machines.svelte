@@ -67,20 +67,21 @@
 </script>
 
 {#snippet name(machine: Detailed)}
-  <a class="plain" class:locked={machine.locked} href={to(['machines', machine.name])}>{machine.name}</a>
+  <a class={['plain', { locked: machine.locked }]} href={to(['machines', machine.name])}>{machine.name}</a>
   {#if machine.locked}<span class="muted" title={machine.locked.reason}>· locked</span>{/if}
 {/snippet}
 {#snippet stateCell(machine: Detailed)}<MachineState {machine} detail={listedDetail(machine)} />{/snippet}
 {#snippet since(machine: Detailed)}
-  {@const time = detailOf(machine).since}
-  <span class="muted"
-    >{#if time}<Ago {time} isBare />{:else}–{/if}</span
-  >
+  {const time = $derived(detailOf(machine).since)}
+  <span class="muted">
+    {#if time}<Ago {time} isBare />{:else}–{/if}
+  </span>
 {/snippet}
 {#snippet power(machine: Detailed)}{#if machine.bmc}<PowerState power={machine.power} />{:else}–{/if}{/snippet}
 {#snippet health(machine: Detailed)}
-  {#if machine.health}<span title={machine.health.faults.join(', ')}><HealthState level={machine.health.status} /></span
-    >{:else}–{/if}
+  {#if machine.health}<span title={machine.health.faults.join(', ')}>
+      <HealthState level={machine.health.status} />
+    </span>{:else}–{/if}
 {/snippet}
 {#snippet macs(machine: Detailed)}
   <span class="muted">{machine.macs?.[0]}{machine.macs?.length > 1 ? ` +${machine.macs.length - 1}` : ''}</span>
@@ -93,8 +94,10 @@
   {#if session.offers('write', 'machines')}<a class="button" href={to(['import'])}>Import a spreadsheet</a>{/if}
   {#if session.offers('write', 'machines') && all.length}<a
       class="button"
-      href={to(['objects', 'machines'], { new: 1 })}>Add a machine</a
-    >{/if}
+      href={to(['objects', 'machines'], { new: 1 })}
+    >
+      Add a machine
+    </a>{/if}
 </Heading>
 {#if !mayChoose}<Lacking verb="write" kind="machines" />{/if}
 
@@ -105,9 +108,9 @@
     text="There are no machines yet. A machine has a name and the MAC that it boots from."
     command="muster machines add NAME --mac MAC"
   >
-    {#if session.offers('write', 'machines')}<a class="button primary" href={to(['objects', 'machines'], { new: 1 })}
-        >Add a machine</a
-      >{/if}
+    {#if session.offers('write', 'machines')}<a class="button primary" href={to(['objects', 'machines'], { new: 1 })}>
+        Add a machine
+      </a>{/if}
   </Empty>
 {:else}
   <DataTable

@@ -29,14 +29,16 @@
 
 <nav aria-label="Pages">
   <button bind:this={button} aria-expanded={isOpen} onclick={() => (isOpen = !isOpen)}>Menu</button>
-  <div class:open={isOpen}>
+  <div class={{ open: isOpen }}>
     {#each firsts as page (page.section)}
       <a
         class="tab"
         href={to(page.path)}
         aria-current={page.section === section ? 'true' : undefined}
-        onclick={() => (isOpen = false)}>{page.section}</a
+        onclick={() => (isOpen = false)}
       >
+        {page.section}
+      </a>
     {/each}
   </div>
 </nav>

@@ -43,7 +43,7 @@
   </p>
   {#if handover}
     {#each handover.missing_rights as missing (`${missing.zone} ${missing.right}`)}
-      {@const action = missing.right === 'transfer' ? 'transfer' : `update ${missing.right} records in`}
+      {const action = $derived(missing.right === 'transfer' ? 'transfer' : `update ${missing.right} records in`)}
       <Notice tone="late" text={`The key may not ${action} ${missing.zone}.`} />
     {/each}
     <p>

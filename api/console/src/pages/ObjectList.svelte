@@ -75,9 +75,9 @@
 </script>
 
 {#snippet add(isFirst: boolean)}
-  {#if mayAdd}<a class="button" class:primary={isFirst} href={to(['objects', kind.plural], { new: 1 })}
-      >Add {withArticle(one)}</a
-    >{/if}
+  {#if mayAdd}<a class={['button', { primary: isFirst }]} href={to(['objects', kind.plural], { new: 1 })}>
+      Add {withArticle(one)}
+    </a>{/if}
 {/snippet}
 
 {#snippet keyCell(item: Fields)}
@@ -113,8 +113,10 @@
       {:else}
         <Empty
           text="There are no {several} yet. {schemas[kind.plural]?.description?.split(/(?<=\.)\s/, 1)[0] ?? ''}"
-          command="muster explain {kind.one}">{@render add(true)}</Empty
+          command="muster explain {kind.one}"
         >
+          {@render add(true)}
+        </Empty>
       {/if}
     {/snippet}
   </Loaded>

@@ -19,8 +19,10 @@
         class="tab"
         href={to(page.path)}
         aria-current={page === present ? 'page' : undefined}
-        {@attach page === present && reveal}>{page.name}</a
+        {@attach page === present && reveal}
       >
+        {page.name}
+      </a>
     {/each}
   </nav>
 {/if}

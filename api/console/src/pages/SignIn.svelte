@@ -51,9 +51,9 @@
   {/if}
   {#if session.notice && !failure}<Notice tone="late" text={session.notice} />{/if}
   {#each providers as provider (provider)}
-    <button class="primary" disabled={isBusy} onclick={() => attempt(() => session.signOn(provider))}
-      >Sign in with {provider}</button
-    >
+    <button class="primary" disabled={isBusy} onclick={() => attempt(() => session.signOn(provider))}>
+      Sign in with {provider}
+    </button>
   {/each}
   <form
     class="stack"
@@ -74,7 +74,7 @@
       <span>Password</span>
       <input bind:value={password} type="password" required autocomplete="current-password" />
     </label>
-    <button class:primary={!providers.length} disabled={isBusy}>Sign in</button>
+    <button class={{ primary: !providers.length }} disabled={isBusy}>Sign in</button>
   </form>
   <p class="muted">
     On a new site the user is <code>admin</code>. Its password is in the file <code class="nowrap">admin-password</code> in

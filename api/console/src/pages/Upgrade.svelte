@@ -28,17 +28,17 @@
 <Heading title="Upgrade" />
 <div class="sections narrow">
   <section class="stack">
-    <label class="choice"
-      >To version <input
+    <label class="choice">
+      To version <input
         size="10"
         placeholder={upgrade.value?.to}
         value={typed}
         oninput={(event) => route.replace(route.with({ to: event.currentTarget.value }))}
-      /></label
-    >
+      />
+    </label>
     <Loaded answer={upgrade}>
       {#snippet children({ to, left, under_way, not_now, schema, supported_schema, raise_due, steps = [] })}
-        {@const next = under_way ?? left[0]}
+        {const next = $derived(under_way ?? left[0])}
         {#if next}
           <h2>{next} is next</h2>
           {#if under_way}

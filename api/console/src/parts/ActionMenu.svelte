@@ -23,10 +23,10 @@
 />
 
 <div class="menu">
-  <button bind:this={button} aria-expanded={isOpen} onclick={() => (isOpen = !isOpen)}
-    >Actions <span aria-hidden="true">▾</span></button
-  >
-  <div class="items" class:open={isOpen} onclickcapture={close}>{@render children()}</div>
+  <button bind:this={button} aria-expanded={isOpen} onclick={() => (isOpen = !isOpen)}>
+    Actions <span aria-hidden="true">▾</span>
+  </button>
+  <div class={['items', { open: isOpen }]} role="presentation" onclickcapture={close}>{@render children()}</div>
 </div>
 
 <style>

@@ -91,8 +91,8 @@
 </script>
 
 {#snippet content(column: Column<T>, item: T)}
-  {@const text = column.text(item) ?? ''}
-  {@const href = column.link?.(item)}
+  {const text = $derived(column.text(item) ?? '')}
+  {const href = $derived(column.link?.(item))}
   {#if column.cell}{@render column.cell(item)}
   {:else if text === ''}<span class="muted">–</span>
   {:else if column.isTime}<span class="muted"><Ago time={text} /></span>
@@ -116,13 +116,11 @@
   {#each shown as column, at (column.id)}
     <span
       role="cell"
-      class={column.wholeText ? 'two-lines' : 'clip'}
-      class:first={!at}
-      class:name={!at || column.link}
-      class:mono={column.isMono}
+      class={[column.wholeText ? 'two-lines' : 'clip', { first: !at, name: !at || column.link, mono: column.isMono }]}
       title={column.isTime ? undefined : String((column.wholeText ?? column.text)(item) ?? '')}
-      ><bdi dir="ltr">{@render content(column, item)}</bdi></span
     >
+      <bdi dir="ltr">{@render content(column, item)}</bdi>
+    </span>
   {/each}
 {/snippet}
 
@@ -138,8 +136,9 @@
           onchange={(event) => route.go(route.with({ group: event.currentTarget.value }))}
         >
           <option value="">No groups</option>
-          {#each groupings as choice (choice.id)}<option value={choice.id}>Group by {choice.title.toLowerCase()}</option
-            >{/each}
+          {#each groupings as choice (choice.id)}<option value={choice.id}>
+              Group by {choice.title.toLowerCase()}
+            </option>{/each}
         </select>
       {/if}
       <button class="chip" aria-haspopup="dialog" onclick={() => (isChoosing = true)}>Columns…</button>
@@ -150,7 +149,7 @@
 {#if failure}<Notice tone="failed" text={failure} />{/if}
 {#if items.length}
   <!-- A head cannot stay at the top of the window inside something that scrolls, so it scrolls only if it must. -->
-  <div class="frame" class:scrolls={leastRem * rem > room} bind:clientWidth={room}>
+  <div class={['frame', { scrolls: leastRem * rem > room }]} bind:clientWidth={room}>
     <div style:--columns={tracks.join(' ')} style:--first={selection ? 2 : 1} style:min-width="{leastRem}rem">
       <Rows {label} items={lines} key={(line) => (line instanceof Group ? line.title : key(line))}>
         {#snippet head()}
@@ -169,8 +168,8 @@
               </span>
             {/if}
             {#each shown as column, at (column.id)}
-              {@const order = orderOf(column)}
-              <span role="columnheader" class:first={!at} aria-sort={order}>
+              {const order = $derived(orderOf(column))}
+              <span role="columnheader" class={{ first: !at }} aria-sort={order}>
                 <button class="sort" onclick={() => sortBy(column)}>
                   {column.title}
                   {#if order}<span aria-hidden="true">{order === 'ascending' ? '↑' : '↓'}</span>{/if}

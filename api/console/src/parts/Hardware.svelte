@@ -38,17 +38,17 @@
     <dd>{text}</dd>{/each}
 </dl>
 {#if driverless.length}
-  <Notice tone="late"
-    >It may have more disks, behind storage controllers without a driver: {driverless.join(', ')}.</Notice
-  >
+  <Notice tone="late">
+    It may have more disks, behind storage controllers without a driver: {driverless.join(', ')}.
+  </Notice>
 {/if}
 {#each tables.filter((it) => it.rows.length) as { label, columns, rows } (label)}
   <h3>{label}</h3>
   <Table {label} {columns}>
     {#each rows as cells, row (row)}
-      <tr
-        >{#each cells as text, at (at)}<td class="nowrap">{text || '–'}</td>{/each}</tr
-      >
+      <tr>
+        {#each cells as text, at (at)}<td class="nowrap">{text || '–'}</td>{/each}
+      </tr>
     {/each}
   </Table>
 {/each}

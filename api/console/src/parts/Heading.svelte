@@ -17,8 +17,9 @@
 
 <div class="row">
   <div class="row title">
-    {#if above}<a class="plain above" href={above[1]}>{above[0]}</a><span class="above muted" aria-hidden="true">/</span
-      >{/if}
+    {#if above}<a class="plain above" href={above[1]}>{above[0]}</a><span class="above muted" aria-hidden="true">
+        /
+      </span>{/if}
     <h1>{title}</h1>
     {@render beside?.()}
   </div>

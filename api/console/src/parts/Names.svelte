@@ -9,5 +9,7 @@
 <strong>{some(names, showsAll ? Infinity : most)}</strong>{#if names.length > most}<button
     type="button"
     class="quiet"
-    onclick={() => (showsAll = !showsAll)}>{showsAll ? 'Show fewer' : `Show all ${number(names.length)}`}</button
-  >{/if}
+    onclick={() => (showsAll = !showsAll)}
+  >
+    {showsAll ? 'Show fewer' : `Show all ${number(names.length)}`}
+  </button>{/if}

@@ -7,9 +7,9 @@
   const parts = $derived(text.replace(/^[a-z]+ /, capital).split(/`([^`\n]+)`/));
 </script>
 
-<span
-  >{#each parts as part, at (at)}{#if at % 2}<code>{part}</code>{:else}{part}{/if}{/each}</span
->
+<span>
+  {#each parts as part, at (at)}{#if at % 2}<code>{part}</code>{:else}{part}{/if}{/each}
+</span>
 
 <style>
   span {

@@ -19,9 +19,9 @@
     <thead>
       <tr>
         {#each columns as column (column)}
-          <th scope="col" class:wide={wide.includes(column)}
-            >{#if column}{column}{:else}<span class="unseen">Actions</span>{/if}</th
-          >
+          <th scope="col" class={{ wide: wide.includes(column) }}>
+            {#if column}{column}{:else}<span class="unseen">Actions</span>{/if}
+          </th>
         {/each}
       </tr>
     </thead>

@@ -15,9 +15,9 @@
 
 <nav aria-label="Parts of this page">
   {#each tabs as tab, at (tab)}
-    <a class="tab" href={to(route.parts, { tab: at ? tab : '' })} aria-current={tab === chosen ? 'page' : undefined}
-      >{titles?.[tab] ?? capital(tab)}</a
-    >
+    <a class="tab" href={to(route.parts, { tab: at ? tab : '' })} aria-current={tab === chosen ? 'page' : undefined}>
+      {titles?.[tab] ?? capital(tab)}
+    </a>
   {/each}
 </nav>
 

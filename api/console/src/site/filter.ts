@@ -70,7 +70,7 @@ const FACTS = new Map<string, (machine: Detailed) => string | null | undefined>(
 
 /** The same, but a plain word does not find these. */
 const EXACT_FACTS: typeof FACTS = new Map([
-  ['health', (machine): string | null | undefined => machine.health?.status],
+  ['health', (machine: Detailed): string | null | undefined => machine.health?.status],
   ['status', statusOf],
 ]);
 

@@ -27,7 +27,8 @@ const provider = new Provider(`https://127.0.0.1:${PORT}`, {
   claims: { profile: ['preferred_username'], groups: ['groups'] },
   conformIdTokenClaims: false,
   features: { deviceFlow: { enabled: true }, backchannelLogout: { enabled: true } },
-  httpOptions: () => ({ signal: AbortSignal.timeout(30_000) }),
+  // The default dispatcher refuses loopback, where the node takes logouts.
+  fetch: (url, options) => fetch(url, { ...options, dispatcher: undefined, signal: AbortSignal.timeout(30_000) }),
   findAccount: (_, name) => ({
     accountId: name,
     claims: () => ({ sub: name, preferred_username: name, groups: [name === 'alice' ? 'ops' : 'sales'] }),

@@ -12,8 +12,9 @@
 
 <div class="row">
   <p class="grow muted">Rules only allow. Whatever no rule allows is refused.</p>
-  {#if session.offers('write', 'roles')}<a class="button" href={to(['objects', 'roles'], { new: 1 })}>Add a role</a
-    >{/if}
+  {#if session.offers('write', 'roles')}<a class="button" href={to(['objects', 'roles'], { new: 1 })}>
+      Add a role
+    </a>{/if}
 </div>
 <Loaded answer={roles}>
   {#snippet children({ items })}
@@ -23,12 +24,12 @@
           <td class="nowrap"><a href={to(['objects', 'roles', it.name])}>{it.name}</a></td>
           <td class="long">
             {#each it.rules ?? [] as { verbs, kinds, selector, names, fields, limit }, at (at)}
-              {@const only = [
+              {const only = $derived([
                 ...Object.entries(selector ?? {}).map((pair) => pair.join('=')),
                 ...(names ?? []),
                 ...(fields ?? []),
                 ...(limit == null ? [] : [`up to ${limit} machines`]),
-              ]}
+              ])}
               <p>
                 <strong>{verbs.join(', ')}</strong> on {kinds.join(', ').replace('*', 'everything')}{only.length
                   ? `, only ${only.join(', ')}`

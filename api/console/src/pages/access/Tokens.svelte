@@ -72,9 +72,9 @@
 
 <div class="row">
   <p class="grow muted">A token lets a program or a browser in. It works on every node.</p>
-  {#if session.isWritable}<button onclick={() => (form = { user: own?.user ?? '', name: '', days: 90, roles: [] })}
-      >Create a token…</button
-    >{/if}
+  {#if session.isWritable}<button onclick={() => (form = { user: own?.user ?? '', name: '', days: 90, roles: [] })}>
+      Create a token…
+    </button>{/if}
 </div>
 {#if made}
   <div class="stack narrow">
@@ -92,13 +92,13 @@
       {#each items.toSorted((one, other) => one.user.localeCompare(other.user) || one.expires_at.localeCompare(other.expires_at)) as it (it.id)}
         <tr>
           <td class="nowrap">{it.user}</td>
-          <td class="nowrap"
-            >{it.name ?? (it.id === session.account?.token?.id ? 'This session' : it.session ? 'A session' : '–')}</td
-          >
+          <td class="nowrap">
+            {it.name ?? (it.id === session.account?.token?.id ? 'This session' : it.session ? 'A session' : '–')}
+          </td>
           <td class="nowrap wide">{it.roles?.join(', ') ?? 'Those of the user'}</td>
-          <td class="wide"
-            >{#if it.last_used_at}<Ago time={it.last_used_at} />{:else}Never{/if}</td
-          >
+          <td class="wide">
+            {#if it.last_used_at}<Ago time={it.last_used_at} />{:else}Never{/if}
+          </td>
           <td><Ago time={it.expires_at} /></td>
           <td class="mono muted wide">{it.id}</td>
           <td class="number">
@@ -123,12 +123,12 @@
         </select>
       </label>
     {/if}
-    <label class="field"
-      ><span>What it is for</span><input bind:value={form.name} required placeholder="pipeline" /></label
-    >
-    <label class="field"
-      ><span>Days</span><input type="number" min="1" max="3650" bind:value={form.days} required /></label
-    >
+    <label class="field">
+      <span>What it is for</span><input bind:value={form.name} required placeholder="pipeline" />
+    </label>
+    <label class="field">
+      <span>Days</span><input type="number" min="1" max="3650" bind:value={form.days} required />
+    </label>
     {#if roles.length}
       <div role="group" aria-label="Only these roles">
         <strong>Only these roles</strong> <span class="muted">If none is ticked: all roles of the user.</span>

@@ -88,10 +88,10 @@
       <Table label="Users" columns={['User', 'Roles', 'Signs in', '']} wide={['Signs in']}>
         {#each items as it (it.name)}
           <tr>
-            <td class="nowrap"
-              ><a href={to(['objects', 'users', it.name])}>{it.name}</a>
-              {#if it.disabled}<Status tone="off">Disabled</Status>{/if}</td
-            >
+            <td class="nowrap">
+              <a href={to(['objects', 'users', it.name])}>{it.name}</a>
+              {#if it.disabled}<Status tone="off">Disabled</Status>{/if}
+            </td>
             <td>{(it.roles_from ?? it.roles ?? []).join(', ') || '–'}</td>
             <td class="nowrap wide">{it.identity ? 'By SSO' : it.robot ? 'By tokens only' : 'By password'}</td>
             <td class="number">
@@ -99,13 +99,15 @@
                 <a
                   class="button quiet"
                   aria-label="Change the roles of {it.name}"
-                  href={to(['objects', 'users', it.name])}>Change the roles</a
+                  href={to(['objects', 'users', it.name])}
                 >
+                  Change the roles
+                </a>
               {/if}
               {#if !it.identity && !it.robot && session.offers('write', 'users', it)}
-                <button class="quiet" aria-label="Set the password of {it.name}" onclick={() => open(it.name)}
-                  >Set password…</button
-                >
+                <button class="quiet" aria-label="Set the password of {it.name}" onclick={() => open(it.name)}>
+                  Set password…
+                </button>
               {/if}
             </td>
           </tr>
@@ -127,9 +129,9 @@
         <strong>Roles</strong>
         <Ticks offered={offers('roles') ?? []} chosen={form.roles} onchange={(roles) => form && (form.roles = roles)} />
       </div>
-      <label class="choice"
-        ><input type="checkbox" bind:checked={form.isRobot} /> A service account: it has no password, and uses only tokens</label
-      >
+      <label class="choice">
+        <input type="checkbox" bind:checked={form.isRobot} /> A service account: it has no password, and uses only tokens
+      </label>
     {/if}
     {#if !form.isRobot}
       <Entry label="Password" path="password" bind:text={form.password} {faults} isSecret />

@@ -55,7 +55,7 @@
   <h2 {@attach (it) => it.scrollIntoView({ block: 'nearest' })}>{address}</h2>
   <Loaded answer={story}>
     {#snippet children({ leases, reservations, history })}
-      {@const lease = leases.find((it) => it.address === address && !it.free)}
+      {const lease = $derived(leases.find((it) => it.address === address && !it.free))}
       <dl>
         <dt>Now</dt>
         <dd>
@@ -85,9 +85,9 @@
         {#each reservations as it, at (at)}
           <dt>Reserved for</dt>
           <dd>
-            <a href={to(['objects', 'reservations', line(it.address)])}
-              >{line(it.machine ?? it.mac ?? it.client_id ?? it.circuit_id ?? it.uuid ?? it.remote_id)}</a
-            >
+            <a href={to(['objects', 'reservations', line(it.address)])}>
+              {line(it.machine ?? it.mac ?? it.client_id ?? it.circuit_id ?? it.uuid ?? it.remote_id)}
+            </a>
           </dd>
         {/each}
       </dl>
@@ -103,18 +103,20 @@
               new: 1,
               address,
               ...(lease?.machine ? { machine: lease.machine } : { mac: lease?.mac }),
-            })}>Reserve…</a
+            })}
           >
+            Reserve…
+          </a>
         {/if}
         {#if lease && session.offers('delete', 'leases')}<button onclick={end}>End the lease…</button>{/if}
       </div>
-      <label class="field"
-        ><span>Who had it at</span><input
+      <label class="field">
+        <span>Who had it at</span><input
           type="datetime-local"
           value={local ?? ''}
           onchange={(event) => ask(event.currentTarget.value)}
-        /></label
-      >
+        />
+      </label>
       {#if asked}
         <Loaded answer={past}>
           {#snippet children({ lease: then, partial })}

@@ -81,9 +81,9 @@
         {#key subnet.name}<Subnet {subnet} />{/key}
       {:else if address6Of(address)}
         <p>
-          IPv6 addresses have no leases. <a href={to(['machines'], { q: address })}
-            >Find the machine with this address.</a
-          >
+          IPv6 addresses have no leases. <a href={to(['machines'], { q: address })}>
+            Find the machine with this address.
+          </a>
         </p>
       {:else}
         <Notice

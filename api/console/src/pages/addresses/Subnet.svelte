@@ -157,8 +157,8 @@
         <div role="row">
           <span role="rowheader" class="mono muted">{addressOf(view.first + row * perRow * perCell)}</span>
           {#each { length: Math.min(perRow, cells) }, column (column)}
-            {@const index = row * perRow + column}
-            {@const { use, share, label, link } = cell(index)}
+            {const index = $derived(row * perRow + column)}
+            {const { use, share, label, link } = $derived(cell(index))}
             <span role="gridcell" aria-selected={view.first + index === chosen}>
               <a
                 href={link}

@@ -69,32 +69,36 @@
               <tr>
                 <td class="nowrap"><a href={to(['objects', 'media', it.name])}>{it.name}</a></td>
                 <td class="nowrap">{it.system ?? 'unknown'}</td>
-                <td
-                  >{it.version ?? '–'}{#if it.outdated}<span class="late">, outdated</span>{/if}</td
-                >
+                <td>
+                  {it.version ?? '–'}{#if it.outdated}<span class="late">, outdated</span>{/if}
+                </td>
                 <td>{it.arch}</td>
                 <td class="nowrap">{size(it.total_bytes ?? 0)}</td>
                 <td><Ago time={it.uploaded_at} /></td>
-                <td class="nowrap"
-                  >{#if it.missing?.length}<Status tone="busy">Not yet on {some(it.missing)}</Status>{:else}<Status
-                      tone="good">On all nodes</Status
-                    >{/if}</td
-                >
+                <td class="nowrap">
+                  {#if it.missing?.length}<Status tone="busy">Not yet on {some(it.missing)}</Status>{:else}<Status
+                      tone="good"
+                    >
+                      On all nodes
+                    </Status>{/if}
+                </td>
                 <td class="number">
                   {#if session.offers('delete', 'media', it)}<button
                       class="quiet"
                       aria-label="Remove {it.name}"
-                      onclick={() => propose(removeMedium(it, items))}>Remove…</button
-                    >{/if}
+                      onclick={() => propose(removeMedium(it, items))}
+                    >
+                      Remove…
+                    </button>{/if}
                 </td>
               </tr>
             {/each}
           </Table>
         {:else}
           <p class="muted">
-            There are no install media yet. They are the files that an OS boots: an ISO, or what <code
-              >muster media add image --root</code
-            > fetches.
+            There are no install media yet. They are the files that an OS boots: an ISO, or what <code>
+              muster media add image --root
+            </code> fetches.
           </p>
         {/if}
       {/snippet}
@@ -109,11 +113,11 @@
             <tr>
               <td class="nowrap"><a href={to(['objects', 'bootenvs', it.name])}>{it.name}</a></td>
               <td class="wide">{it.description ?? ''}</td>
-              <td colspan="2"
-                >{#if it.available}<Status tone="good">Ready</Status>{:else}<Status tone="late"
-                    ><Said text={it.problems?.[0] ?? ''} /></Status
-                  >{/if}</td
-              >
+              <td colspan="2">
+                {#if it.available}<Status tone="good">Ready</Status>{:else}<Status tone="late">
+                    <Said text={it.problems?.[0] ?? ''} />
+                  </Status>{/if}
+              </td>
             </tr>
           {/each}
           {#each others as it (it.name)}
@@ -125,8 +129,10 @@
                 {#if session.offers('write', 'content')}<button
                     class="quiet"
                     aria-label="Add {it.name}"
-                    onclick={() => add(it.name)}>Add…</button
-                  >{/if}
+                    onclick={() => add(it.name)}
+                  >
+                    Add…
+                  </button>{/if}
               </td>
             </tr>
           {/each}

@@ -39,9 +39,9 @@
 {#if !it.file}
   <div class="row">
     <input type="file" hidden bind:this={input} onchange={choose} />
-    <button class="primary" disabled={!session.offers('write', 'artifacts')} onclick={() => input?.click()}
-      >Upload an ISO…</button
-    >
+    <button class="primary" disabled={!session.offers('write', 'artifacts')} onclick={() => input?.click()}>
+      Upload an ISO…
+    </button>
     <span class="muted">If an upload breaks off, choose the same file again. It goes on where it stopped.</span>
   </div>
 {:else}
@@ -79,8 +79,10 @@
         {#if medium}<button class="primary">Add the install media…</button>{:else if !it.isRefused}<button
             type="button"
             class="primary"
-            onclick={() => it.resume()}>Go on</button
-          >{/if}
+            onclick={() => it.resume()}
+          >
+            Go on
+          </button>{/if}
         <button type="button" onclick={discard}>Discard</button>
       {/if}
     </div>

@@ -74,7 +74,7 @@
       {/if}
       <ul class="list to-do" aria-label="Discovered machines">
         {#each items.toSorted((one, other) => Number(one.ignored) - Number(other.ignored)) as it (it.mac)}
-          {@const { mac, hardware, ignored } = it}
+          {const { mac, hardware, ignored } = $derived(it)}
           <li>
             {#if mayChoose && !ignored}
               <input
@@ -104,9 +104,9 @@
               <button class="quiet" onclick={() => (opened = it)}>Show hardware</button>
               {#if session.offers('write', 'machines')}
                 <button onclick={() => (accepting = it)}>Accept…</button>
-                <button onclick={() => propose(ignored ? forget(mac) : ignore(mac))}
-                  >{ignored ? 'Forget…' : 'Ignore…'}</button
-                >
+                <button onclick={() => propose(ignored ? forget(mac) : ignore(mac))}>
+                  {ignored ? 'Forget…' : 'Ignore…'}
+                </button>
               {/if}
             </div>
           </li>

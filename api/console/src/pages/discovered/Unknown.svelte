@@ -40,15 +40,15 @@
           wide={['Address', 'Was told to']}
         >
           {#each items.slice(0, most) as unknown (unknown.mac)}
-            {@const { mac, address, last_seen, boots, similar_to } = unknown}
+            {const { mac, address, last_seen, boots, similar_to } = $derived(unknown)}
             <tr>
               <td>
                 <span class="mono">{mac}</span>
                 {#if similar_to}
                   <p>
-                    <a href={to(['machines', similar_to], { tab: 'edit' })}
-                      >Is this {similar_to}, with a typo in its MAC?</a
-                    >
+                    <a href={to(['machines', similar_to], { tab: 'edit' })}>
+                      Is this {similar_to}, with a typo in its MAC?
+                    </a>
                   </p>
                 {/if}
               </td>

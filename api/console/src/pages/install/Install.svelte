@@ -95,9 +95,9 @@
 <Lacking verb="install" kind="machines" />
 
 {#if !names.length}
-  <Empty text="Choose the machines to install in their list."
-    ><a class="button primary" href={to(['machines'])}>Go to the machines</a></Empty
-  >
+  <Empty text="Choose the machines to install in their list.">
+    <a class="button primary" href={to(['machines'])}>Go to the machines</a>
+  </Empty>
 {:else if may}
   <div class="sections narrow">
     {#if names.length > 1}<p><Names {names} most={12} /></p>{/if}
@@ -122,9 +122,9 @@
         {:else if !session.may('read', 'bootenvs')}
           <Lacking verb="read" kind="bootenvs" />
         {:else}
-          <Empty text="The site has no OS to install yet." command="muster media add image --root"
-            ><a class="button primary" href={to(['content'])}>Add an OS</a></Empty
-          >
+          <Empty text="The site has no OS to install yet." command="muster media add image --root">
+            <a class="button primary" href={to(['content'])}>Add an OS</a>
+          </Empty>
         {/if}
       </Loaded>
     </section>
@@ -168,9 +168,9 @@
       <section class="stack">
         <h2>What will be erased</h2>
         {#if names.length > 1}
-          <label class="choice"
-            ><input type="checkbox" bind:checked={reinstall} /> Reinstall the machines that already have {bootenv}</label
-          >
+          <label class="choice">
+            <input type="checkbox" bind:checked={reinstall} /> Reinstall the machines that already have {bootenv}
+          </label>
         {/if}
         <Effects effects={checked.value?.effects} />
         {#if !system.system}<p class="muted">
@@ -178,16 +178,18 @@
           </p>{/if}
         <Loaded answer={disks}>
           {#snippet children(described)}
-            {@const groups = withKnownDisks(withoutSkipped(described, checked.value), checked.value?.changes ?? [])}
+            {const groups = $derived(
+              withKnownDisks(withoutSkipped(described, checked.value), checked.value?.changes ?? []),
+            )}
             <ul class="list">
               {#each groups.slice(0, disksShown) as [words, machines] (words)}<li>
                   <Names names={machines} />:
                   <Said text={words} />
                 </li>{/each}
               {#if groups.length > disksShown}<li>
-                  <button class="quiet" onclick={() => (disksShown = Infinity)}
-                    >Show {count(groups.length - disksShown, 'more choice')} of disks</button
-                  >
+                  <button class="quiet" onclick={() => (disksShown = Infinity)}>
+                    Show {count(groups.length - disksShown, 'more choice')} of disks
+                  </button>
                 </li>{/if}
             </ul>
           {/snippet}

@@ -122,7 +122,7 @@
 
 {#snippet inputs(list: Field[])}
   {#each list as field (field.name)}
-    {@const value = valueOf(field.name)}
+    {const value = $derived(valueOf(field.name))}
     <FieldInput {field} bind:texts bind:faults>
       {#snippet note()}
         {#if value}
@@ -130,13 +130,13 @@
           <Said text=" by {value.from}." />
         {/if}
         {#if value && session.isWritable && (names.length > 1 || secure.includes(field.name))}
-          <button type="button" class="quiet" onclick={() => propose(forMachines({ [field.name]: undefined }))}
-            >Unset…</button
-          >
+          <button type="button" class="quiet" onclick={() => propose(forMachines({ [field.name]: undefined }))}>
+            Unset…
+          </button>
           {#if secure.includes(field.name)}
-            <button type="button" class="quiet" onclick={() => propose(forMachines({ [field.name]: '' }))}
-              >Set it empty…</button
-            >
+            <button type="button" class="quiet" onclick={() => propose(forMachines({ [field.name]: '' }))}>
+              Set it empty…
+            </button>
           {/if}
         {/if}
       {/snippet}
@@ -148,7 +148,7 @@
 {/snippet}
 
 <Loaded answer={declared}>
-  {@const others = shown.filter((it) => !shownFirst.includes(it.name))}
+  {const others = $derived(shown.filter((it) => !shownFirst.includes(it.name)))}
   <form class="stack" bind:this={form} onsubmit={submit}>
     {#if shownFirst.length}<div>{@render inputs(shown.filter((it) => shownFirst.includes(it.name)))}</div>{/if}
     {#if others.length}<details bind:open={isUnfolded}>
@@ -156,18 +156,18 @@
       </details>{/if}
     {#if shown.length < fields.length}
       <p>
-        <button type="button" class="quiet" onclick={() => (showsAll = isUnfolded = true)}
-          >Show the site's other params</button
-        >
+        <button type="button" class="quiet" onclick={() => (showsAll = isUnfolded = true)}>
+          Show the site's other params
+        </button>
       </p>
     {/if}
     {#if !fields.length}<p class="muted">The site declares no params.</p>{/if}
     <Mistakes {faults} {fields} />
     {#if changed.length}
       <div class="row save">
-        <button class="primary" disabled={!session.offers('write', isForSite ? 'profiles' : 'machines')}
-          >Save {count(changed.length, 'param')}…</button
-        >
+        <button class="primary" disabled={!session.offers('write', isForSite ? 'profiles' : 'machines')}>
+          Save {count(changed.length, 'param')}…
+        </button>
         {#if session.may('write', 'profiles', { name: 'global' })}
           <select aria-label="For whom" bind:value={isForSite}>
             <option value={false}>for {names.length > 1 ? `these ${count(names.length, 'machine')}` : first}</option>

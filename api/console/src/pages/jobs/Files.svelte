@@ -27,9 +27,9 @@
   <span class="muted">Files:</span>
   {#each result.files ?? [] as file (file.name)}
     {#if may}
-      <button class="quiet" onclick={() => fetchFile(file.name)}
-        ><span class="clip">Download {file.name} ({size(file.size)})</span></button
-      >
+      <button class="quiet" onclick={() => fetchFile(file.name)}>
+        <span class="clip">Download {file.name} ({size(file.size)})</span>
+      </button>
     {:else}
       <span>{file.name} ({size(file.size)})</span>
     {/if}

@@ -52,7 +52,7 @@
 <Heading title="Job {id}{job ? `: ${job.name}` : ''}" above={['Jobs', to(['jobs'])]}>
   {#snippet beside()}
     {#if job}
-      {@const { tone, word } = lookOf(job)}
+      {const { tone, word } = $derived(lookOf(job))}
       <span role="status" aria-label="State"><Status {tone}>{word}</Status></span>
     {/if}
   {/snippet}
@@ -106,23 +106,23 @@
               <tr>
                 <td class="nowrap"><a href={to(['machines', run.machine], { tab: 'jobs' })}>{run.machine}</a></td>
                 {#each job.steps as { group }, at (at)}
-                  {@const cell = cellOf(run, at)}
+                  {const cell = $derived(cellOf(run, at))}
                   <td class="nowrap">
                     {#if !run.groups.includes(group) || run.left_out?.includes(at)}
                       <span class="muted">Not its step</span>
                     {:else if cell}
-                      <a class="step" title="Show the log" href={route.with({ of: run.machine, step: at + 1 })}
-                        ><Status tone={cell.tone}>{cell.word}</Status></a
-                      >
+                      <a class="step" title="Show the log" href={route.with({ of: run.machine, step: at + 1 })}>
+                        <Status tone={cell.tone}>{cell.word}</Status>
+                      </a>
                     {/if}
                   </td>
                 {/each}
                 <td class="long">
                   <div class="row">
-                    <span class="grow muted"
-                      >{#if run.detail}<Said text={run.detail} /> ·{/if}
-                      <Ago time={run.since} /></span
-                    >
+                    <span class="grow muted">
+                      {#if run.detail}<Said text={run.detail} /> ·{/if}
+                      <Ago time={run.since} />
+                    </span>
                     {#each OF_MACHINE as [action, word] (action)}
                       {#if maySteer && FITS_ONE[action].includes(run.phase)}
                         <button class="quiet" onclick={() => propose(steer(job, action, run.machine))}>{word}…</button>

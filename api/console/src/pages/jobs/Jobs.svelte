@@ -32,9 +32,9 @@
     <a class="chip" aria-current={!open} href={route.with({ open: '' })}>All</a>
     <a class="chip" aria-current={open} href={route.with({ open: 1 })}>Not ended</a>
   </nav>
-  {#if !machine && session.offers('run', 'machines')}<button class="primary" onclick={() => (isAsking = true)}
-      >Run…</button
-    >{/if}
+  {#if !machine && session.offers('run', 'machines')}<button class="primary" onclick={() => (isAsking = true)}>
+      Run…
+    </button>{/if}
 </div>
 {#if isAsking}<RunDialog onclose={() => (isAsking = false)} />{/if}
 <Loaded answer={jobs}>
@@ -42,7 +42,7 @@
     {#if items.length}
       <Table label="Jobs" columns={['Job', 'State', 'Machines', 'Started']} wide={['Started']}>
         {#each items as job (job.id)}
-          {@const { tone, word } = lookOf(job)}
+          {const { tone, word } = $derived(lookOf(job))}
           <tr>
             <td class="nowrap"><a href={to(['jobs', String(job.id)], { machine })}>{job.id} · {job.name}</a></td>
             <td><Status {tone}>{word}</Status></td>

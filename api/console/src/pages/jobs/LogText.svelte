@@ -53,11 +53,13 @@
     {#if hasPresent(block)}
       <div>
         {#each piecesOf(block, matches, wanted.length) as piece, at (at)}{#if at % 2}<mark
-              aria-current={piece.start === present}>{piece.text}</mark
-            >{:else}{piece.text}{/if}{/each}
+              aria-current={piece.start === present}
+            >
+              {piece.text}
+            </mark>{:else}{piece.text}{/if}{/each}
       </div>
     {:else}
-      <div class:lazy={at < blocks.length - 2}>{block.text}</div>
+      <div class={{ lazy: at < blocks.length - 2 }}>{block.text}</div>
     {/if}
   {/each}
 </div>

@@ -44,9 +44,9 @@
           <Status tone={LOOKS[it.outcome].tone}>{LOOKS[it.outcome].word}</Status>
           {it.message}
           {#if it.delegate}<span class="muted">· on {it.delegate}</span>{/if}
-          <span class="muted"
-            >· <Ago time={it.ended_at} />, after {duration(Date.parse(it.ended_at) - Date.parse(it.began_at))}</span
-          >
+          <span class="muted">
+            · <Ago time={it.ended_at} />, after {duration(Date.parse(it.ended_at) - Date.parse(it.began_at))}
+          </span>
         </p>
         {#if it.files?.length}<Files {id} {machine} result={it} />{/if}
       {/each}
@@ -57,9 +57,9 @@
       {#if attempts.length > 1}
         <div class="row">
           {#each attempts as it, at (it)}
-            <button type="button" class="chip" aria-pressed={it === attempt} onclick={() => (chosen = it)}
-              >Log {at + 1}</button
-            >
+            <button type="button" class="chip" aria-pressed={it === attempt} onclick={() => (chosen = it)}>
+              Log {at + 1}
+            </button>
           {/each}
         </div>
       {/if}

@@ -44,13 +44,13 @@
       {/if}
       {#if session.offers('run', 'machines', machine)}
         <div class="row">
-          <button onclick={() => propose(enroll(name, (it) => (invitation = { ...it, enrolled: enrolled_at })))}
-            >Enroll…</button
-          >
+          <button onclick={() => propose(enroll(name, (it) => (invitation = { ...it, enrolled: enrolled_at })))}>
+            Enroll…
+          </button>
           {#if enrolled_at || enrolled_in_memory_at}
-            <button onclick={() => propose({ ...dismiss(name), after: () => (invitation = undefined) })}
-              >Dismiss…</button
-            >
+            <button onclick={() => propose({ ...dismiss(name), after: () => (invitation = undefined) })}>
+              Dismiss…
+            </button>
           {/if}
         </div>
       {/if}

@@ -71,9 +71,9 @@
   {/if}
   {#snippet buttons()}
     {#if machine.bmc}
-      <button type="button" onclick={() => propose({ ...forgetController(machine.name), after: onclose })}
-        >Remove…</button
-      >
+      <button type="button" onclick={() => propose({ ...forgetController(machine.name), after: onclose })}>
+        Remove…
+      </button>
     {/if}
     <button class="primary">{fingerprint ? 'Accept the certificate…' : 'Review…'}</button>
   {/snippet}

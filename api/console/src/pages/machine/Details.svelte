@@ -33,8 +33,9 @@
     </dd>
     <dt>Profiles</dt>
     <dd class="row">
-      {#each profiles as profile (profile)}<a class="chip" href={to(['objects', 'profiles', profile])}>{profile}</a
-        >{:else}–{/each}
+      {#each profiles as profile (profile)}<a class="chip" href={to(['objects', 'profiles', profile])}>
+          {profile}
+        </a>{:else}–{/each}
     </dd>
     <dt>UUID</dt>
     <dd class="mono">{uuid}</dd>

@@ -48,11 +48,13 @@
       {#each bootenv.files ?? [] as it (it.path)}<a
           class="chip"
           aria-current={it === file}
-          href={route.with({ file: it.path })}>{it.path}</a
-        >{/each}
-      <a href={to(['objects', 'templates', file.template], { machine: name, bootenv: bootenv.name })}
-        >Open the template</a
-      >
+          href={route.with({ file: it.path })}
+        >
+          {it.path}
+        </a>{/each}
+      <a href={to(['objects', 'templates', file.template], { machine: name, bootenv: bootenv.name })}>
+        Open the template
+      </a>
     </div>
     <Lacking verb="render" kind="machines" thing={{ name, labels }} />
     {#if may}

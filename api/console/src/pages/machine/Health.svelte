@@ -95,10 +95,9 @@
         {:else}
           <Table label="Event log" columns={['Time', 'Severity', 'Message']}>
             {#each [...log.events].reverse() as event (event)}
-              <tr
-                ><td><Ago time={event.at} /></td><td><HealthState level={event.severity} /></td><td>{event.message}</td
-                ></tr
-              >
+              <tr>
+                <td><Ago time={event.at} /></td><td><HealthState level={event.severity} /></td><td>{event.message}</td>
+              </tr>
             {:else}
               <tr><td colspan="3" class="muted">The log is empty.</td></tr>
             {/each}

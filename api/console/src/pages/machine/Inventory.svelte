@@ -15,7 +15,7 @@
 
 <Loaded answer={found}>
   {#snippet children({ items })}
-    {@const hardware = items[0]?.hardware}
+    {const hardware = $derived(items[0]?.hardware)}
     {#if hardware}
       <div class="sections narrow">
         <section class="stack">

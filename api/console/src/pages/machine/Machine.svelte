@@ -112,9 +112,9 @@
   {#snippet beside()}
     {#if machine}<span role="status" aria-label="State"><MachineState {machine} /></span>{/if}
     {#if isFaulty(health)}
-      <span role="status" aria-label="Health"
-        ><HealthState level={health?.status} faults={health?.faults} suffix=": hardware fault" /></span
-      >
+      <span role="status" aria-label="Health">
+        <HealthState level={health?.status} faults={health?.faults} suffix=": hardware fault" />
+      </span>
     {/if}
     {#if machine?.bmc}<span role="status" aria-label="Power"><PowerState power={machine.power} /></span>{/if}
   {/snippet}
@@ -130,14 +130,14 @@
 
 <Loaded answer={stored}>
   {#snippet children(value)}
-    {@const mayWrite = session.may('write', 'machines', value) && !value.locked}
-    {@const canWrite = mayWrite && session.offers('write', 'machines', value)}
+    {const mayWrite = $derived(session.may('write', 'machines', value) && !value.locked)}
+    {const canWrite = $derived(mayWrite && session.offers('write', 'machines', value))}
     <Lacking verb="write" kind="machines" thing={value} />
     {#if value.locked}
-      <Notice tone="off"
-        >Locked by {value.locked.by}
-        <Ago time={value.locked.at} />{value.locked.reason ? `: ${value.locked.reason}` : ''}</Notice
-      >
+      <Notice tone="off">
+        Locked by {value.locked.by}
+        <Ago time={value.locked.at} />{value.locked.reason ? `: ${value.locked.reason}` : ''}
+      </Notice>
     {/if}
     {#if listed?.maintenance}<OutOfService title="In maintenance" note={listed.maintenance} />{/if}
     {#if listed?.retired}<OutOfService title="Retired" note={listed.retired} />{/if}
@@ -181,9 +181,9 @@
       <ObjectEditor {kind} stored={value as Fields} {mayWrite} {canWrite} />
       {#if session.offers('delete', 'machines', value) && !value.locked}
         <p>
-          <button onclick={() => propose({ ...remove(kind, value.name), after: () => route.go(to(['machines'])) })}
-            >Delete this machine…</button
-          >
+          <button onclick={() => propose({ ...remove(kind, value.name), after: () => route.go(to(['machines'])) })}>
+            Delete this machine…
+          </button>
         </p>
       {/if}
     {/if}

@@ -25,8 +25,10 @@
         <dd>
           {TARGETS[next.target]}
           {#if next.bootenv && next.target !== 'local' && next.target !== 'hold'}<a
-              href={to(['objects', 'bootenvs', next.bootenv])}>{next.bootenv}</a
-            >{/if}
+              href={to(['objects', 'bootenvs', next.bootenv])}
+            >
+              {next.bootenv}
+            </a>{/if}
           {#if onchange}<button class="quiet" onclick={onchange}>Change…</button>{/if}
         </dd>
         <dt>Because</dt>

@@ -76,7 +76,7 @@
         {/if}
       </dd>
       {#if power?.order}
-        {@const { action, change, phase, ordered_by, ordered_at, why, booted } = power.order}
+        {const { action, change, phase, ordered_by, ordered_at, why, booted } = $derived(power.order)}
         <dt>Action</dt>
         <dd>
           <Status tone={PHASES[phase].tone}>{PHASES[phase].word}</Status>

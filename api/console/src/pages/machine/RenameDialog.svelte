@@ -9,10 +9,10 @@
 </script>
 
 <Dialog title="Rename {name}" {onclose} onsubmit={review}>
-  <label class="field"
-    ><span>New name</span>
-    <input bind:value={typed} required autocomplete="off" autocapitalize="off" spellcheck="false" /></label
-  >
+  <label class="field">
+    <span>New name</span>
+    <input bind:value={typed} required autocomplete="off" autocapitalize="off" spellcheck="false" />
+  </label>
   <p class="muted">
     The machine keeps its UUID, secrets, claim, agent, reservations and history. An installed OS keeps its host name. If
     a site file has this machine, change the name there too.

@@ -16,8 +16,8 @@
   {#each rows as row, number (number)}
     <div>
       {#each row as span, place (place)}
-        {@const [color, background] = coloursOf(span)}
-        <span style:color style:background class:bold={span.bold}>{span.text}</span>
+        {const [color, background] = $derived(coloursOf(span))}
+        <span style:color style:background class={{ bold: span.bold }}>{span.text}</span>
       {/each}
     </div>
   {/each}

@@ -51,9 +51,9 @@
           <td class="mono">{disk.serial}</td>
           <td>{CONTENTS[disk.contents] ?? disk.contents}{disk.kept ? ', kept' : ''}</td>
           <td>{disk.title ?? disk.bootenv ?? ''}</td>
-          <td
-            >{#if disk.since}<Ago time={disk.since} />{/if}</td
-          >
+          <td>
+            {#if disk.since}<Ago time={disk.since} />{/if}
+          </td>
         </tr>
       {/each}
     </Table>
@@ -69,14 +69,16 @@
         <Table label="Storage layout" columns={['Device', 'Type', 'Size', 'File system', 'Mount', 'Install', 'Disk']}>
           {#each devices as device, at (at)}
             <tr>
-              <td class="mono nowrap"
-                ><span style:padding-left="{device.depth}rem">{device.depth ? '└ ' : ''}{device.name}</span></td
-              >
+              <td class="mono nowrap">
+                <span style:padding-left="{device.depth}rem">{device.depth ? '└ ' : ''}{device.name}</span>
+              </td>
               <td>{device.device_type}</td>
               <td class="nowrap">{device.size_mib == null ? '?' : size(device.size_mib * MEBIBYTE)}</td>
               <td>{device.file_system ?? ''}</td>
               <td class="mono">{device.mount ?? ''}</td>
-              <td class:erased={device.action === 'erase'}>{ACTIONS[device.action ?? ''] ?? device.action ?? ''}</td>
+              <td class={{ erased: device.action === 'erase' }}>
+                {ACTIONS[device.action ?? ''] ?? device.action ?? ''}
+              </td>
               <td class="long">{device.description ?? device.about ?? ''}</td>
             </tr>
           {/each}

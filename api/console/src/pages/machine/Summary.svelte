@@ -33,9 +33,11 @@
     {#if machine.address || !machine.addresses6?.length}
       <dt>Address</dt>
       <dd class="mono">
-        {#if machine.address && session.may('read', 'subnets')}<a href={to(['addresses'], { address: machine.address })}
-            >{machine.address}</a
-          >{:else}{machine.address ?? (session.may('read', 'leases') ? '–' : 'Your role does not see leases.')}{/if}
+        {#if machine.address && session.may('read', 'subnets')}<a
+            href={to(['addresses'], { address: machine.address })}
+          >
+            {machine.address}
+          </a>{:else}{machine.address ?? (session.may('read', 'leases') ? '–' : 'Your role does not see leases.')}{/if}
       </dd>
     {/if}
     {#if machine.addresses6?.length}

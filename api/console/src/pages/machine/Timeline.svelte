@@ -48,11 +48,11 @@
     <li>
       <time class="muted" datetime={step.at} title={exact(step.at)}>{clock(step.at)}</time>
       <Status tone={toneOf(step)}><span class="word">{step.phase ? capital(step.phase) : stepWord(step)}</span></Status>
-      <span class="muted"
-        ><Said text=" {stepDetail(step)}" />{#if step.times > 1}{stepDetail(step) ? ', ' : ''}{step.times} times, last <Ago
+      <span class="muted">
+        <Said text=" {stepDetail(step)}" />{#if step.times > 1}{stepDetail(step) ? ', ' : ''}{step.times} times, last <Ago
             time={step.until}
-          />{/if}</span
-      >
+          />{/if}
+      </span>
       <span class="nowrap">{step.node ? `by ${step.node}` : ''}</span>
     </li>
   {/each}

@@ -36,7 +36,7 @@
 {#if causes.length}
   <section class="stack" aria-label="Why {machine.name} does not boot">
     {#each causes as { tone, title, text, remedy, request }, at (at)}
-      {@const link = remedy && links[remedy]}
+      {const link = $derived(remedy && links[remedy])}
       <Notice {tone}>
         <strong>{title}.</strong>
         <Said text="{text}." />

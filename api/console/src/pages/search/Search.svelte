@@ -130,8 +130,9 @@
               <li>
                 <a href={hit.link} onclick={onclose}>
                   <bdi>{hit.name}</bdi>
-                  {#each hit.details.filter(Boolean) as detail, at (at)}<bdi class="muted clip">{line(detail)}</bdi
-                    >{/each}
+                  {#each hit.details.filter(Boolean) as detail, at (at)}<bdi class="muted clip">
+                      {line(detail)}
+                    </bdi>{/each}
                 </a>
               </li>
             {/each}

@@ -53,16 +53,16 @@
 </script>
 
 {#snippet input(field: 'name' | 'pool' | 'router' | 'dns_servers', label: string)}
-  <label class="field"
-    ><span>{label}</span>
+  <label class="field">
+    <span>{label}</span>
     <input
       bind:value={form[field]}
       aria-invalid={isWrong(field)}
       autocomplete="off"
       autocapitalize="off"
       spellcheck="false"
-    /></label
-  >
+    />
+  </label>
 {/snippet}
 
 <form class="sections" onsubmit={showFile}>
@@ -110,19 +110,18 @@
   {/if}
   <section class="stack">
     <h2>Installed machines</h2>
-    <label class="field"
-      ><span>SSH public keys</span>
-      <span class="muted"
-        >One on each line, as in <code>~/.ssh/id_ed25519.pub</code>. An install needs a key or a password.</span
-      >
-      <textarea rows="3" bind:value={form.ssh_keys} aria-invalid={isWrong('ssh_keys')} spellcheck="false"
-      ></textarea></label
-    >
-    <label class="choice"
-      ><input type="checkbox" bind:checked={form.protect_in_use} /> Refuse to erase or delete machines that are in use</label
-    >
+    <label class="field">
+      <span>SSH public keys</span>
+      <span class="muted">
+        One on each line, as in <code>~/.ssh/id_ed25519.pub</code>. An install needs a key or a password.
+      </span>
+      <textarea rows="3" bind:value={form.ssh_keys} aria-invalid={isWrong('ssh_keys')} spellcheck="false"></textarea>
+    </label>
+    <label class="choice">
+      <input type="checkbox" bind:checked={form.protect_in_use} /> Refuse to erase or delete machines that are in use
+    </label>
     {#if problem}<Notice tone="failed" text={problem.detail} />{/if}
-    <p><button class:primary={!text}>Show the site file</button></p>
+    <p><button class={{ primary: !text }}>Show the site file</button></p>
   </section>
 </form>
 

@@ -40,7 +40,7 @@
   {#await probed}
     <p class="muted" aria-busy="true">Looking for networks and their DHCP servers. This takes a few seconds…</p>
   {:then { node, networks }}
-    {@const network = networks[chosen]}
+    {const network = $derived(networks[chosen])}
     <div class="sections narrow">
       <section class="stack">
         <h2 id="networks">On which network of {node} do your machines boot?</h2>
@@ -48,11 +48,11 @@
           {#each networks as found, at (at)}
             <label class="choice">
               <input type="radio" name="network" value={at} bind:group={chosen} />
-              <span
-                ><strong>{found.suggested.cidr}</strong> on {found.interface}<br /><span class="muted"
-                  >{serversOf(found)}</span
-                ></span
-              >
+              <span>
+                <strong>{found.suggested.cidr}</strong> on {found.interface}<br /><span class="muted">
+                  {serversOf(found)}
+                </span>
+              </span>
             </label>
           {:else}
             <p>This node has no IPv4 network on which it could serve machines.</p>
@@ -61,11 +61,11 @@
         {@render otherWays()}
       </section>
       {#if network?.subnet}
-        <Notice tone="good"
-          >This network is already set up, as the subnet <a href={to(['objects', 'subnets', network.subnet])}
-            >{network.subnet}</a
-          >.</Notice
-        >
+        <Notice tone="good">
+          This network is already set up, as the subnet <a href={to(['objects', 'subnets', network.subnet])}>
+            {network.subnet}
+          </a>.
+        </Notice>
       {:else if network}
         {#key network}<Questions {network} />{/key}
       {/if}

@@ -39,7 +39,7 @@
   <p role="status">{counts.join(', ') || 'The spreadsheet has no rows.'}</p>
   <Table label="Rows" columns={['Row', 'Result', 'Kind', 'Name', 'Details']}>
     {#each rows.slice(0, most) as item, at (at)}
-      {@const { row, result, kind, key, fields, detail } = item}
+      {const { row, result, kind, key, fields, detail } = $derived(item)}
       <tr>
         <td class="muted">{row}</td>
         <td class="nowrap"><Status tone={TONES[result]}>{capital(wordOf(item))}</Status></td>

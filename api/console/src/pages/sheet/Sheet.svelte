@@ -73,10 +73,12 @@
 {#snippet chooser(text: string, isFirst: boolean)}
   <button
     type="button"
-    class:primary={isFirst}
+    class={{ primary: isFirst }}
     disabled={isReading || !session.isWritable}
-    onclick={() => input?.click()}>{text}</button
+    onclick={() => input?.click()}
   >
+    {text}
+  </button>
 {/snippet}
 
 <Heading title="Import a spreadsheet" above={['Machines', to(['machines'])]} />
@@ -102,8 +104,9 @@
             </p>
             {#if session.may('power', 'machines')}
               <div class="row">
-                <label class="field"><span>User of BMCs</span><input bind:value={said.user} autocomplete="off" /></label
-                >
+                <label class="field">
+                  <span>User of BMCs</span><input bind:value={said.user} autocomplete="off" />
+                </label>
                 <label class="field">
                   <span>Password of BMCs</span>
                   <input type="password" bind:value={said.password} autocomplete="new-password" />
@@ -121,14 +124,16 @@
           {#if isReading}
             <p class="muted" aria-busy="true">Reading the spreadsheet…</p>
           {:else if isEdited || !isWorthAReview}
-            <button class:primary={isEdited} disabled={!session.isWritable}>Read it again</button>
+            <button class={{ primary: isEdited }} disabled={!session.isWritable}>Read it again</button>
           {:else}
             <button
               type="button"
               class="primary"
               disabled={!session.isWritable}
-              onclick={() => file && tried && propose(importSheet(file.name, tried, finish))}>Import…</button
+              onclick={() => file && tried && propose(importSheet(file.name, tried, finish))}
             >
+              Import…
+            </button>
           {/if}
         </div>
       </form>
@@ -140,8 +145,10 @@
     {:else}
       <Empty
         text="A CSV or xlsx file with a header, and columns such as name, MAC, address, rack, BMC and serial. You see how it was read before anything changes."
-        command="muster machines import FILE --dry-run">{@render chooser('Choose a spreadsheet…', true)}</Empty
+        command="muster machines import FILE --dry-run"
       >
+        {@render chooser('Choose a spreadsheet…', true)}
+      </Empty>
     {/if}
     {#if imported}<Preview {imported} isDone={!file} />{/if}
   </div>

@@ -62,8 +62,9 @@
           <p class="muted">{text}</p>
           {#if at === next}<Command text={commandLine} />{/if}
         </div>
-        {#if !isDone && (at < 3 || next === 3)}<a class="button" class:primary={at === next} href={link}>{button}</a
-          >{/if}
+        {#if !isDone && (at < 3 || next === 3)}<a class={['button', { primary: at === next }]} href={link}>
+            {button}
+          </a>{/if}
       </li>
     {/each}
   </ol>

@@ -37,9 +37,9 @@
   wide={['Address', 'Lag', 'Disk']}
 >
   {#each nodes as node (node.id)}
-    {@const disk = diskOf(diagnosis, node.name)}
-    {@const successor = !node.live && successorOf(node)}
-    {@const roundTrips = Object.values(node.round_trips_ms ?? {})}
+    {const disk = $derived(diskOf(diagnosis, node.name))}
+    {const successor = $derived(!node.live && successorOf(node))}
+    {const roundTrips = $derived(Object.values(node.round_trips_ms ?? {}))}
     <tr>
       <td>
         <strong>{node.name}</strong>
@@ -58,9 +58,9 @@
           <Status tone={node.health === 'catching_up' ? 'busy' : 'failed'}>Not healthy</Status>
           <div>{capital(node.health_reason)}</div>
         {:else}
-          <Status tone={node.draining || node.role === 'learner' ? 'busy' : 'good'}
-            >{node.draining ? 'Draining' : capital(node.role ?? '')}</Status
-          >
+          <Status tone={node.draining || node.role === 'learner' ? 'busy' : 'good'}>
+            {node.draining ? 'Draining' : capital(node.role ?? '')}
+          </Status>
         {/if}
       </td>
       <td class="mono wide">{node.address}</td>
@@ -74,8 +74,9 @@
       {#if isAdmin}
         <td class="nowrap">
           {#if successor}
-            <button class="quiet" onclick={() => propose(replace(node.name, successor))}>Replace by {successor}…</button
-            >
+            <button class="quiet" onclick={() => propose(replace(node.name, successor))}>
+              Replace by {successor}…
+            </button>
           {:else if node.live && !node.fault && node.draining}
             <button class="quiet" onclick={() => propose(endDrain(node.name))}>End the drain…</button>
           {:else if node.live && !node.fault && !isOneDrained}

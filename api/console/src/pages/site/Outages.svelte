@@ -10,8 +10,8 @@
 
   const { nodes, rooms = [] }: { nodes: Schema['ClusterNode'][]; rooms?: Schema['Room'][] } = $props();
 
-  let picked: string[] = $state([]);
-  const gone = $derived(picked.filter((name) => nodes.some((node) => node.name === name)).join());
+  const isPicked: Record<string, boolean> = $state({});
+  const gone = $derived(nodes.flatMap(({ id, name }) => (isPicked[id] ? [name] : [])).join());
   const outage = query(
     () => {
       const names = gone;
@@ -46,7 +46,7 @@
   <div class="stack">
     <div class="row" role="group" aria-label="Nodes that are gone">
       {#each nodes as { id, name } (id)}
-        <label class="choice"><input type="checkbox" value={name} bind:group={picked} /> {name}</label>
+        <label class="choice"><input type="checkbox" bind:checked={isPicked[id]} /> {name}</label>
       {/each}
     </div>
     {#if gone}

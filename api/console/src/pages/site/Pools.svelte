@@ -34,14 +34,14 @@
   <h2>Address pools</h2>
   <Table label="Address pools" columns={['Subnet', 'Taken', 'Free']}>
     {#each fullest as it (it.name)}
-      {@const pace = paces.value?.get(it.name)}
+      {const pace = $derived(paces.value?.get(it.name))}
       <tr>
         <td><a href={to(['addresses', it.name])}>{it.name}</a></td>
         <td class="nowrap">
-          <span class="bar" class:late={share(it) >= FULL}><span style:width="{share(it) * 100}%"></span></span>
+          <span class={['bar', { late: share(it) >= FULL }]}><span style:width="{share(it) * 100}%"></span></span>
           {Math.floor(share(it) * 100)} %
         </td>
-        <td class:late={share(it) >= FULL}>
+        <td class={{ late: share(it) >= FULL }}>
           {number(it.pool - it.taken)} of {number(it.pool)}{#if pace && it.taken < it.pool}, gone in about
             {duration(((it.pool - it.taken) / pace) * HOUR_MS)}{/if}
         </td>

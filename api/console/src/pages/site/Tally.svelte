@@ -22,7 +22,7 @@
   <nav aria-label="Machines by status">
     <a href={to(['machines'])}><strong>{number(machines.length)}</strong> <span class="muted">Machines</span></a>
     {#each [...ALWAYS, ...IF_ANY.filter((it) => counts.has(it))] as state (state)}
-      {@const many = counts.get(state)?.length ?? 0}
+      {const many = $derived(counts.get(state)?.length ?? 0)}
       <a href={to(['machines'], { q: `is:${state}` })}>
         <strong>{number(many)}</strong>
         <span class="muted"><Status tone={many ? STATES[state].tone : 'off'}>{STATES[state].word}</Status></span>
@@ -33,10 +33,11 @@
     <p class="row">
       <span class="muted">Among them:</span>
       {#each flags as [flag, alike] (flag)}
-        {@const { tone, word } = STATES[flag as State]}
-        <a class="chip" href={to(['machines'], { q: `is:${flag}` })}
-          ><Status {tone} />{number(alike.length)} {word.toLowerCase()}</a
-        >
+        {const { tone, word } = $derived(STATES[flag as State])}
+        <a class="chip" href={to(['machines'], { q: `is:${flag}` })}>
+          <Status {tone} />{number(alike.length)}
+          {word.toLowerCase()}
+        </a>
       {/each}
     </p>
   {/if}
