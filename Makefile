@@ -1,4 +1,4 @@
-# Works from a fresh clone with git, make and a Rust toolchain. As root on Debian it installs the other programs that it
+# Works from a fresh clone with git, make, Rust and Node.js. As root on Debian it installs the other programs that it
 # needs; elsewhere it names them. The tests need Debian 12 and root. docs/development/testing.md says what the targets are for.
 
 SHELL := /bin/bash

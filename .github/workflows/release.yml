@@ -13,7 +13,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     container:
-      image: rust:1.95-bookworm
+      image: rust:1.100-bookworm
       # The package is tested in a container with systemd.
       options: --privileged --cgroupns=host --init --volume /var/tmp
     steps:
@@ -34,4 +34,7 @@ jobs:
           while read -r _ name; do download "$name"; done <SHA256SUMS
       - name: Check that the record proves them and the tag
         run: git config --global --add safe.directory '*' && python3 -B chaos-tests/scripts/suites verify
+      - uses: actions/setup-node@v4
+        with:
+          node-version-file: api/console/package.json
       - run: deploy/build/setup.sh && make release-package

@@ -31,7 +31,7 @@ jobs:
     timeout-minutes: 240
     # The tests need Debian 12 and root. They make network namespaces, and start systemd in containers.
     container:
-      image: rust:1.95-bookworm
+      image: rust:1.100-bookworm
       options: --privileged --cgroupns=host --init --volume /var/tmp
     env:
       XDG_CACHE_HOME: /var/tmp/cache

@@ -50,7 +50,7 @@ jobs:
     timeout-minutes: 360
     # A privileged container has the host's /dev/kvm. /mnt is the larger disk of a runner.
     container:
-      image: rust:1.95-bookworm
+      image: rust:1.100-bookworm
       options: --privileged --init --volume /mnt:/var/tmp
     env:
       XDG_CACHE_HOME: /var/tmp/cache

@@ -2,7 +2,8 @@
 # Builds the agent for arm64 machines, as a static program: `make agent-arm64`. It is linked by Debian's cross compiler.
 #
 # Rust needs its library for that target: `rustup target add aarch64-unknown-linux-gnu`. Where it is missing and
-# `micromamba` is installed, this takes conda-forge's Rust instead.
+# `micromamba` is installed, this takes conda-forge's Rust instead. That one is older than the rest of Muster needs, so the
+# agent and the crates that it uses have its version as their `rust-version`.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 target=aarch64-unknown-linux-gnu

@@ -15,6 +15,9 @@ runs:
         git config --global --add safe.directory '*'
         rustup component add clippy rustfmt
         rustup target add aarch64-unknown-linux-gnu
+    - uses: actions/setup-node@v4
+      with:
+        node-version-file: api/console/package.json
     - uses: mamba-org/setup-micromamba@v2
       with:
         micromamba-binary-path: /usr/local/bin/micromamba

@@ -140,8 +140,7 @@ pub(super) fn latin1(bytes: &[u8]) -> String {
 
 /// Big-endian UTF-16.
 pub(super) fn utf16(bytes: &[u8]) -> String {
-    let units = bytes
-        .chunks_exact(2)
-        .map(|it| u16::from_be_bytes([it[0], it[1]]));
+    let (pairs, _) = bytes.as_chunks();
+    let units = pairs.iter().copied().map(u16::from_be_bytes);
     String::from_utf16_lossy(&units.collect::<Vec<_>>())
 }

@@ -210,9 +210,10 @@ impl Datagram {
 
 /// RFC 1071, over a header of even length.
 fn checksum(header: &[u8]) -> u16 {
-    let words = header
-        .chunks_exact(2)
-        .map(|pair| u32::from(u16::from_be_bytes([pair[0], pair[1]])));
+    let (pairs, _) = header.as_chunks();
+    let words = pairs
+        .iter()
+        .map(|pair| u32::from(u16::from_be_bytes(*pair)));
     let sum: u32 = words.sum();
     let folded = (sum & 0xffff) + (sum >> 16);
     !((folded & 0xffff) as u16 + (folded >> 16) as u16)

@@ -135,7 +135,7 @@ fn decide(
             of_known(
                 state,
                 machine,
-                Some(sighting).filter(|_| has_token || known || is_first),
+                (has_token || known || is_first).then_some(sighting),
                 now,
             )
         }

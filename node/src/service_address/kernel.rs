@@ -8,10 +8,12 @@ use std::time::Duration;
 use ipnet::IpNet;
 use muster_storage::Mac;
 use netlink_packet_core::{
-    NLM_F_ACK, NLM_F_CREATE, NLM_F_EXCL, NLM_F_REPLACE, NLM_F_REQUEST, NetlinkMessage,
-    NetlinkPayload,
+    Emitable as _, NLM_F_ACK, NLM_F_CREATE, NLM_F_EXCL, NLM_F_REPLACE, NLM_F_REQUEST,
+    NetlinkMessage, NetlinkPayload,
 };
-use netlink_packet_route::address::{AddressAttribute, AddressFlags, AddressMessage, CacheInfo};
+use netlink_packet_route::address::{
+    AddressAttribute, AddressCacheInfo, AddressFlags, AddressMessage,
+};
 use netlink_packet_route::rule::{RuleAction, RuleAttribute, RuleMessage, RulePortRange};
 use netlink_packet_route::{AddressFamily, IpProtocol, RouteNetlinkMessage as Request};
 use nix::libc;
@@ -112,14 +114,14 @@ pub fn is_allowed() -> bool {
 impl Place {
     /// Adds the address, or renews it.
     pub fn renew(self) -> io::Result<()> {
-        let mut lifetime = CacheInfo::default();
+        let mut lifetime = AddressCacheInfo::default();
         (lifetime.ifa_valid, lifetime.ifa_preferred) = (LIFETIME_SECS, LIFETIME_SECS);
         let mut message = self.message();
         if self.network.addr().is_ipv6() {
             // A deprecated address is never the source of new connections. The keeper has asked the link already, and a
             // hand-over would fail the kernel's own check for duplicates.
             lifetime.ifa_preferred = 0;
-            let flags = AddressFlags::Nodad | AddressFlags::Noprefixroute;
+            let flags = AddressFlags::NoDad | AddressFlags::NoPrefixRoute;
             message.attributes.push(AddressAttribute::Flags(flags));
         }
         message
@@ -176,15 +178,12 @@ fn rule(address: IpAddr) -> RuleMessage {
     let mut rule = RuleMessage::default();
     rule.header.family = family(address);
     rule.header.src_len = IpNet::from(address).prefix_len();
-    rule.header.action = RuleAction::Blackhole;
+    rule.header.action = RuleAction::BlackHole;
     rule.attributes = vec![
         RuleAttribute::Priority(RULE_PRIORITY),
         RuleAttribute::Source(address),
         RuleAttribute::IpProtocol(protocol),
-        RuleAttribute::DestinationPortRange(RulePortRange {
-            start: message,
-            end: message,
-        }),
+        RuleAttribute::DestinationPortRange(RulePortRange::new(message, message)),
     ];
     rule
 }
@@ -192,9 +191,8 @@ fn rule(address: IpAddr) -> RuleMessage {
 fn ask(request: Request, flags: u16) -> io::Result<()> {
     let mut message = NetlinkMessage::from(request);
     message.header.flags = NLM_F_REQUEST | NLM_F_ACK | flags;
-    message.finalize();
-    let mut bytes = vec![0; message.buffer_len()];
-    message.serialize(&mut bytes);
+    let mut bytes = Vec::new();
+    message.emit(&mut bytes).map_err(io::Error::other)?;
     let route = Some(Protocol::from(libc::NETLINK_ROUTE));
     let mut socket = Socket::new(Domain::from(libc::AF_NETLINK), Type::RAW, route)?;
     socket.set_read_timeout(Some(Duration::from_secs(1)))?;
@@ -206,7 +204,7 @@ fn ask(request: Request, flags: u16) -> io::Result<()> {
         .map_err(io::Error::other)?
         .payload
     {
-        NetlinkPayload::Error(error) if error.code.is_some() => Err(error.to_io()),
+        NetlinkPayload::Error(error) if !error.is_ack() => Err(error.to_io()),
         _ => Ok(()),
     }
 }

@@ -545,7 +545,7 @@ fn two_subnets_share_a_link() {
         packet.arrival.link = [annex, NODE].into();
         packet
     };
-    let mut world = World::with(|subnet| subnet.pools.truncate(0));
+    let mut world = World::with(|subnet| subnet.pools.clear());
     world.put(Object::Subnet(Box::new(Subnet {
         name: "annex".to_owned(),
         cidr: "10.78.0.0/24".parse().unwrap(),

@@ -68,12 +68,12 @@ impl Memory {
     /// Applies a proposal to this node's state alone, as a fault of memory or program would.
     #[cfg(feature = "test-support")]
     pub fn tamper(&self, proposal: muster_storage::Proposal) {
-        let mut state = self.state.write();
-        let (at, revision) = (state.time(), state.revision());
-        let proposals = vec![proposal];
-        state.apply(revision, &muster_storage::Entry { at, proposals });
-        let digest = state.digest();
-        drop(state);
+        let digest = self.state.write(|state| {
+            let (at, revision) = (state.time(), state.revision());
+            let proposals = vec![proposal];
+            state.apply(revision, &muster_storage::Entry { at, proposals });
+            state.digest()
+        });
         self.progress
             .send_modify(|progress| progress.digest = digest);
     }

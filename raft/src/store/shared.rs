@@ -1,7 +1,6 @@
 //! The lock around the state. A large entry or a large read may hold it for a second. Whoever has to wait for that
 //! does it aside, because otherwise readers would soon block all workers, and Raft with them.
 
-use std::ops::{Deref, DerefMut};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
@@ -53,38 +52,15 @@ impl SharedState {
         self.roster.read()
     }
 
-    pub fn write(&self) -> Writing<'_> {
+    /// Changes the state. The roster follows before any reader sees the change.
+    pub fn write<T>(&self, change: impl FnOnce(&mut State) -> T) -> T {
         let at_once = self.state.try_write_for(PATIENCE);
-        Writing {
-            state: at_once.unwrap_or_else(|| aside(|| self.state.write())),
-            shared: self,
-        }
-    }
-}
-
-/// The right to change the state. The roster follows before any reader sees the change.
-pub struct Writing<'a> {
-    state: RwLockWriteGuard<'a, State>,
-    shared: &'a SharedState,
-}
-
-impl Deref for Writing<'_> {
-    type Target = State;
-
-    fn deref(&self) -> &State {
-        &self.state
-    }
-}
-
-impl DerefMut for Writing<'_> {
-    fn deref_mut(&mut self) -> &mut State {
-        &mut self.state
-    }
-}
-
-impl Drop for Writing<'_> {
-    fn drop(&mut self) {
-        self.shared.roster.write().follow(&self.state);
-        self.shared.is_busy.store(false, Ordering::Relaxed);
+        let mut state = at_once.unwrap_or_else(|| aside(|| self.state.write()));
+        let result = change(&mut state);
+        self.roster.write().follow(&state);
+        self.is_busy.store(false, Ordering::Relaxed);
+        // A node that catches up writes again at once. Without a fair unlock, waiting readers could starve.
+        RwLockWriteGuard::unlock_fair(state);
+        result
     }
 }

@@ -162,12 +162,13 @@ impl StateMachine {
         let entry = aside_unless(is_small, || schema::decode_entry(bytes)).map_err(invalid)?;
         let are_quick = is_small && entry.proposals.iter().all(|it| is_quick(&it.command));
         let start = Instant::now();
-        let mut state = self.memory.state.write();
-        let outcomes = aside_unless(are_quick, || state.apply(Revision::new(index, 0), &entry));
-        rows.append(&mut state.take_rows().map_err(invalid)?);
-        let time = muster_storage::Timestamp(state.time().0.saturating_add(state.time_set_back()));
-        drop(state);
-        self.memory.clock.applied(time);
+        let (outcomes, changed_rows, time) = self.memory.state.write(|state| {
+            let outcomes = aside_unless(are_quick, || state.apply(Revision::new(index, 0), &entry));
+            let time = state.time().0.saturating_add(state.time_set_back());
+            (outcomes, state.take_rows(), time)
+        });
+        rows.append(&mut changed_rows.map_err(invalid)?);
+        self.memory.clock.applied(muster_storage::Timestamp(time));
         let mut changes = outcomes.iter().flat_map(|(_, changes)| changes);
         if changes.any(|change| !matches!(change.subject, Subject::Lease(_))) {
             self.memory.urgent.send_replace(());
@@ -263,7 +264,7 @@ impl RaftStateMachine<TypeConfig> for StateMachine {
             let state = snapshot.take_state(&*memory.rows)?;
             memory.rows.replace(&snapshot.files_dir())?;
             // Large, and dropped after the lock is.
-            let old = std::mem::replace(&mut *memory.state.write(), state);
+            let old = memory.state.write(|old| std::mem::replace(old, state));
             drop(old);
             memory.marks.clear();
             snapshot.retire();

@@ -390,6 +390,18 @@ fn documents_after_a_broken_one_are_read() {
     assert_eq!(all(many.as_bytes()).1.len(), 20);
 }
 
+/// Stricter parsers refuse these, and sites have them in their files.
+#[test]
+fn lenient_yaml_is_read() {
+    for (text, expected) in [
+        ("a: [>=1.0, x]\n", json!({"a": [">=1.0", "x"]})),
+        ("a:\n  - \"x\n  y\"\n", json!({"a": ["x y"]})),
+        ("b: &one 1\n---\na: *one\n", json!({"a": 1})),
+    ] {
+        assert_eq!(values(text.as_bytes()).last(), Some(&expected), "{text}");
+    }
+}
+
 #[test]
 fn aliases_of_aliases_end() {
     let lines = (1..12).map(|n| {

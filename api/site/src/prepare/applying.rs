@@ -280,7 +280,7 @@ impl Applying {
         }
         let versions = Versions {
             // An edited copy names all fields, but only those count that were changed.
-            file: Some(&self.file).filter(|_| !self.was_read),
+            file: (!self.was_read).then_some(&self.file),
             stored: Some(&stored),
             written: Some(&written),
         };

@@ -451,7 +451,7 @@ impl Bundle<'_> {
         let machines = machines.filter(|object| object.kind() == ObjectKind::Machine);
         let protection = Protection {
             rights: self.caller.rights(),
-            pruned: Some(&self.set).filter(|_| self.options.prune),
+            pruned: self.options.prune.then_some(&self.set),
             machines: machines.map(Object::key).collect(),
         };
         // An export has the objects of all sets. In one more set, they would conflict with the next change of their own.

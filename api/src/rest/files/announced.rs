@@ -69,7 +69,7 @@ async fn file(app: &App, parts: &mut Parts) -> Option<String> {
         true => app.cluster.upload_path(key.parse().ok()?),
         false => {
             let uploads = [Method::GET, Method::HEAD, Method::PUT].contains(&parts.method);
-            Some(key).filter(|_| uploads)
+            uploads.then_some(key)
         }
     }
 }

@@ -120,7 +120,7 @@ async fn print(
             ))?,
             (false, false) => context.printer.text(&piece.text)?,
         }
-        next = Some(piece.next).filter(|_| !piece.ended);
+        next = (!piece.ended).then_some(piece.next);
         printed.borrow_mut().insert(attempt, next);
         next = next.filter(|it| *it > offset);
     }

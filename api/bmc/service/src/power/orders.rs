@@ -208,7 +208,7 @@ async fn carry_out(
         Err(NoLogin::Problem(problem)) => {
             let ending = Ending {
                 // A stored refusal stays as it is, without the time that is left.
-                problem: Some(problem.clone()).filter(|_| !power.has_login_problem()),
+                problem: (!power.has_login_problem()).then(|| problem.clone()),
                 ..Ending::unstarted(power, problem.detail)
             };
             return Some((ending, None));

@@ -101,7 +101,7 @@ where
     let mut probes = tokio::task::JoinSet::new();
     let mut ticks = tokio::time::interval(EVERY);
     let probing = async {
-        for number in 0.. {
+        for number in 0..usize::MAX {
             ticks.tick().await;
             let (sender, probe) = (sender.clone(), write(number));
             probes.spawn(async move {

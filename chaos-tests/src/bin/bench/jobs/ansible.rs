@@ -124,11 +124,9 @@ impl Times {
                 nanos.len() == 2 * STEPS,
                 "a machine has not done each step once: {written}"
             );
-            self.gaps_ms.extend(
-                nanos[1..]
-                    .chunks_exact(2)
-                    .map(|it| (it[1] - it[0]) as f64 / 1e6),
-            );
+            let (gaps, _) = nanos[1..].as_chunks();
+            self.gaps_ms
+                .extend(gaps.iter().map(|[from, to]| (to - from) as f64 / 1e6));
         }
         Ok(())
     }

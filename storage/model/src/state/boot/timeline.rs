@@ -282,7 +282,7 @@ impl State {
             }
             Step::Script { boots, .. } if is_hold(boots) => {
                 let bootenv = awaited()?;
-                before.or_else(|| Some(begun(bootenv)).filter(|_| !is_late))
+                before.or_else(|| (!is_late).then(|| begun(bootenv)))
             }
             Step::Script { .. } => {
                 let last = timeline

@@ -22,7 +22,7 @@ impl LabelIndex {
 }
 
 fn hash(name: &str, value: &str) -> u32 {
-    short_hash(name.bytes().chain([b'=']).chain(value.bytes()))
+    short_hash(name.bytes().chain(*b"=").chain(value.bytes()))
 }
 
 impl State {

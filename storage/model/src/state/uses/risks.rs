@@ -226,7 +226,7 @@ impl State {
             true => Harm::BootDisk,
             false => Harm::BootOther,
         };
-        let boot = Some(boot).filter(|_| new.bootenv != known.bootenv);
+        let boot = (new.bootenv != known.bootenv).then_some(boot);
         let boot = boot.and_then(|harm| self.risk(known, harm, by, |_| true));
         let is_removed = |used: &MachineUse| !self.purposes_of(new).any(|staying| staying == *used);
         let loses_mac = known.macs.iter().any(|mac| !new.macs.contains(mac));
