@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use muster_model::{HIDDEN, Object, ObjectKind, Revision, Sealed, WorkflowStep};
+use muster_model::{HIDDEN, Object, ObjectKind, Revision, Sealed, WorkflowStep, parse_uuid};
 use muster_types::fields::{ADDED, CLAIM, INSTALL, LOCKED};
 use muster_types::nearest::{advice, nearest};
 use muster_types::{Code, Problem, ProblemReason};
@@ -213,7 +213,7 @@ impl Draft {
             return Ok(());
         }
         if let Some(Value::String(text)) = self.fields.get_mut("machine")
-            && text.parse::<Uuid>().is_err()
+            && parse_uuid(text).is_none()
         {
             let uuid = find(text).ok_or_else(|| {
                 Problem::invalid("machine", format!("machine `{text}` does not exist"))

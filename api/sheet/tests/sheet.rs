@@ -681,6 +681,13 @@ fn one_machine() -> [String; 1] {
 }
 
 #[test]
+fn a_dimension_beyond_the_last_column_is_ignored() {
+    let [exact] = one_machine();
+    let wrong = exact.replace("<sheetData>", "<dimension ref=\"A1:ZZZ2\"/><sheetData>");
+    assert_eq!(machines(workbook(&[wrong])).len(), 1);
+}
+
+#[test]
 fn a_workbook_may_announce_only_as_many_texts_as_it_may_have() {
     let with = |attributes: &str| {
         let texts = format!("<sst {attributes}><si><t>a</t></si></sst>");

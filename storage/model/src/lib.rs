@@ -70,5 +70,5 @@ pub use values::{
     Arch, BadLoader, BadLoaders, BadMac, BadMacPattern, BadPool, BadSha256, Bmc, BmcAddress,
     BmcHost, BmcProtocol, BmcSsh, Class, CompactMap, Condition, LOADER_NAME_MAX, Loader, Loaders,
     LocalBoot, Mac, MacPattern, NextServer, NodeId, Octets, Platform, Pool, Revision, Sha256,
-    SharedName, SharedParams, TextOctets, Timestamp, UnknownArch,
+    SharedName, SharedParams, TextOctets, Timestamp, UnknownArch, parse_uuid,
 };

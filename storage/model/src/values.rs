@@ -20,7 +20,9 @@ pub use bmc::{Bmc, BmcAddress, BmcHost, BmcProtocol};
 pub use bmc_ssh::BmcSsh;
 pub use class::{Class, Condition};
 pub use compact_map::CompactMap;
-pub use ids::{BadMac, BadSha256, Mac, NodeId, Octets, Revision, Sha256, TextOctets, Timestamp};
+pub use ids::{
+    BadMac, BadSha256, Mac, NodeId, Octets, Revision, Sha256, TextOctets, Timestamp, parse_uuid,
+};
 pub use loaders::{BadLoader, BadLoaders, LOADER_NAME_MAX, Loader, Loaders, LocalBoot, Platform};
 pub use mac_pattern::{BadMacPattern, MacPattern};
 pub use next_server::NextServer;

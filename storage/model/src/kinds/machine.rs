@@ -12,7 +12,7 @@ use crate::compat::kept_by_put;
 use crate::records::Sealed;
 use crate::rules::{against_labels, check_name, invalid};
 use crate::state::State;
-use crate::values::{Bmc, Loaders, LocalBoot, Mac, NextServer};
+use crate::values::{Bmc, Loaders, LocalBoot, Mac, NextServer, parse_uuid};
 
 /// A server that Muster provisions.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -213,7 +213,7 @@ impl Kind for Machine {
     fn against(&self, state: &State) -> Vec<Rejection> {
         let name = &self.name;
         let other = |owner: &&String| *owner != name;
-        let looks_like_a_key = Mac::in_octets(name).is_some() || name.parse::<Uuid>().is_ok();
+        let looks_like_a_key = Mac::in_octets(name).is_some() || parse_uuid(name).is_some();
         let rules = [
             check_name("name", name).err(),
             looks_like_a_key

@@ -11,6 +11,7 @@ use super::hardware::{is_same_uuid, real_serial, real_uuid};
 use crate::command::Actor;
 use crate::{
     Bmc, Cleanup, Ended, KeptPassword, LoginOutcome, NodeId, RefusedLogins, Revision, Timestamp,
+    parse_uuid,
 };
 
 /// What the cluster knows of the power of a machine that has a controller.
@@ -444,7 +445,7 @@ impl BmcIdentity {
     /// Whether another identity is this one, once placeholders and the byte order of the GUID are set aside.
     fn is_respelled_as(&self, found: &Self) -> bool {
         let serial = |it: &Self| it.serial.as_deref().and_then(real_serial);
-        let is_junk = |guid: &String| guid.parse::<Uuid>().is_ok() && real_uuid(guid).is_none();
+        let is_junk = |guid: &String| parse_uuid(guid).is_some() && real_uuid(guid).is_none();
         if serial(self).is_none() && self.guid.as_ref().is_none_or(is_junk) {
             return true;
         }

@@ -11,7 +11,7 @@ use crate::event::Change;
 use crate::{
     Artifact, BootReport, Bootenv, Identifier, JoinToken, Lease, Listed, Mac, Machine, Member,
     NodeId, Object, ObjectKind, Param, Profile, Record, Revision, Settings, Sha256, Subnet,
-    Template, Timestamp, Token, User,
+    Template, Timestamp, Token, User, parse_uuid,
 };
 
 impl State {
@@ -142,8 +142,8 @@ impl State {
         if let Some(record) = machines.get(key) {
             return Some(record);
         }
-        let name = match (key.parse::<Uuid>(), key.parse::<Mac>()) {
-            (Ok(uuid), _) => self.machines_by_uuid.get(&uuid),
+        let name = match (parse_uuid(key), key.parse::<Mac>()) {
+            (Some(uuid), _) => self.machines_by_uuid.get(&uuid),
             (_, Ok(mac)) => self.machines_by_mac.get(&mac),
             _ => None,
         }?;

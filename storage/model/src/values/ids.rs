@@ -5,6 +5,14 @@ use std::str::FromStr;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
+use uuid::Uuid;
+
+/// Reads a UUID as all versions of Muster do, so that all nodes apply an entry alike. The library also takes the prefix
+/// `urn:uuid:` in capitals, but such a text is a valid name of a machine.
+pub fn parse_uuid(text: &str) -> Option<Uuid> {
+    let has_other_prefix = text.contains(':') && !text.starts_with("urn:uuid:");
+    text.parse().ok().filter(|_| !has_other_prefix)
+}
 
 /// The position of a write in the history of the cluster: log index × 256 + position of the proposal in its log entry.
 /// It is the same on all nodes, and is used as ETag and as the id of events.

@@ -9,6 +9,7 @@ mod hardware;
 mod health;
 mod jobs;
 mod known;
+mod names;
 mod power;
 mod readings;
 mod without_macs;

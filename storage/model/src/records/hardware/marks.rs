@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::{Disk, Hardware, NetworkCard, printable};
-use crate::{Mac, Machine, Power};
+use crate::{Mac, Machine, Power, parse_uuid};
 
 /// What makers leave in place of a serial, in lower case and with only letters and digits.
 const JUNK_SERIALS: &str = "na none null nullstring unknow unknown invalid empty eval notspecified notsettable \
@@ -195,8 +195,8 @@ pub fn real_uuid(text: &str) -> Option<String> {
 
 /// Whether two texts are one UUID. An update of the firmware can change the byte order of its first three parts.
 pub(crate) fn is_same_uuid(one: &str, other: &str) -> bool {
-    match (one.parse::<Uuid>(), other.parse::<Uuid>()) {
-        (Ok(one), Ok(other)) => one == other || swap(one) == other,
+    match (parse_uuid(one), parse_uuid(other)) {
+        (Some(one), Some(other)) => one == other || swap(one) == other,
         _ => one == other,
     }
 }
@@ -207,7 +207,7 @@ fn swap(uuid: Uuid) -> Uuid {
 
 /// What schema 5 takes for a UUID.
 fn indexed_uuid(text: &str) -> Option<Uuid> {
-    let uuid: Uuid = text.trim().parse().ok()?;
+    let uuid = parse_uuid(text.trim())?;
     let [first, rest @ ..] = *uuid.as_bytes();
     let is_junk = rest.iter().all(|it| *it == first) || JUNK_UUIDS.contains(&uuid.as_u128());
     (!is_junk).then_some(uuid)

@@ -12,7 +12,7 @@ use crate::state::{Budget, MachineUse, PAUSED};
 use crate::{
     Command, Discovered, DiscoveryReport, DiscoveryRule, DiskChoice, Expected, Feature,
     INSTALL_DISK, Kind as _, Mac, Machine, Mark, Object, ObjectKind, Reservation, Revision,
-    Timestamp, Work,
+    Timestamp, Work, parse_uuid,
 };
 
 /// The time that the limit of a rule is for, in seconds.
@@ -66,7 +66,7 @@ impl State {
                 .into_iter()
                 .filter_map(|it| DiscoveryRule::filled(it, sighting).ok());
             let is_usable =
-                |name: &String| name.parse::<Mac>().is_err() && name.parse::<Uuid>().is_err();
+                |name: &String| name.parse::<Mac>().is_err() && parse_uuid(name).is_none();
             let name = names
                 .filter(is_usable)
                 .min_by_key(|it| self.get::<Machine>(it).is_some());
