@@ -29,7 +29,7 @@ def relocated(notes: bytes, old: bytes, new: bytes) -> bytes | None:
 def main() -> None:
     old = os.fsencode(Path(sys.argv[1]).resolve()) + b"/"
     new = os.fsencode(Path.cwd()) + b"/"
-    for file in Path("target").glob("*/.fingerprint/*/dep-*"):
+    for file in Path("target").glob("*/build/*/*/fingerprint/dep-*"):
         times = file.stat()
         notes = relocated(file.read_bytes(), old, new)
         if notes is None:

@@ -10,11 +10,12 @@ pub fn file(path: &str) -> PathBuf {
     here.ancestors().find(is_top).unwrap_or(built_in).join(path)
 }
 
-/// The program of this name that cargo has built beside the running one, which may be a test or an example.
+/// The program of this name beside the running one. For a test or an example, it is in the folder of cargo's profile.
 pub fn built(name: &str) -> Option<PathBuf> {
     let running = std::env::current_exe().ok()?;
-    let folders = running.ancestors().skip(1).take(2);
-    folders
-        .map(|folder| folder.join(name))
-        .find(|path| path.is_file())
+    let profile = running
+        .ancestors()
+        .find(|it| it.join(".cargo-lock").exists());
+    let program = profile.or(running.parent())?.join(name);
+    program.is_file().then_some(program)
 }

@@ -11,7 +11,7 @@ case "$1" in
     # Without its default features, cargo-deb compresses with the host's xz.
     cargo-deb) version=3.8.0 options=(--no-default-features) ;;
     cargo-deny) version=0.22.3 ;;
-    cargo-nextest) version=0.9.114 options=(--no-default-features --features default-no-update) ;;
+    cargo-nextest) version=0.9.143 options=(--no-default-features --features default-no-update) ;;
     cargo-cyclonedx) version=0.5.10 ;;
     # It compares each licence file with all known licences.
     cargo-about) version=0.9.3 opt_level=2 options=(--features cli) ;;

@@ -2,8 +2,9 @@
 
 use std::path::PathBuf;
 
-/// The program of this name that cargo has built with the running test, which is in the folder `deps`.
+/// The program of this name that cargo has built with the running test. It is in the folder of the profile.
 pub fn program(name: &str) -> PathBuf {
     let test = std::env::current_exe().unwrap();
-    test.parent().unwrap().with_file_name(name)
+    let profile = test.ancestors().find(|it| it.join(".cargo-lock").exists());
+    profile.unwrap().join(name)
 }
