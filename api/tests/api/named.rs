@@ -53,7 +53,7 @@ async fn a_machine_is_known_by_name_uuid_mac_and_address() {
             .json();
         assert_eq!(told["machine"], "m1", "{key}");
         // By the card that has an address, unless another one is named.
-        let card = if key.ends_with("4F") {
+        let card = if key.ends_with("-4F") {
             "52:54:00:00:00:4f"
         } else {
             MAC
