@@ -163,13 +163,12 @@ export class Tab {
   expected: RegExp | undefined;
   /** Hosts that the person goes to. */
   visits: RegExp | undefined;
+  readonly page: Page;
   #user = '';
 
   /** A tab that is opened from another one has its faults there, and may fail as that one may. */
-  private constructor(
-    readonly page: Page,
-    opener?: Tab,
-  ) {
+  private constructor(page: Page, opener?: Tab) {
+    this.page = page;
     const { faults } = opener ?? this;
     tabs.push(this);
     const note = (text: string) => {

@@ -6,7 +6,10 @@ const MARKED = new RegExp(`"${MARK}([^"]+)"`, 'g');
 
 /** A number that JavaScript would change. It calculates as the nearest one, and is shown and sent as it was written. */
 export class Exact {
-  constructor(readonly text: string) {}
+  readonly text: string;
+  constructor(text: string) {
+    this.text = text;
+  }
   valueOf() {
     return Number(this.text);
   }

@@ -30,8 +30,11 @@ export interface Request {
 
 /** A node has refused a request, or none has answered. */
 export class Refusal extends Error {
-  constructor(readonly problem: Partial<Schema['Problem']> & { detail: string }) {
+  readonly problem: Partial<Schema['Problem']> & { detail: string };
+
+  constructor(problem: Refusal['problem']) {
     super(problem.detail);
+    this.problem = problem;
   }
 }
 

@@ -62,10 +62,13 @@ export function sorted<T>(items: T[], columns: Column<T>[], sort = ''): T[] {
 
 /** The row above the items that have the same value. */
 export class Group<T> {
-  constructor(
-    readonly title: string,
-    readonly items: T[],
-  ) {}
+  readonly title: string;
+  readonly items: T[];
+
+  constructor(title: string, items: T[]) {
+    this.title = title;
+    this.items = items;
+  }
 }
 
 /** The items keep their order within each group. Those without a value come last. */

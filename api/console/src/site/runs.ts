@@ -24,12 +24,14 @@ export class Runs {
   #latest = new Map<string, Pick<Run, 'job' | 'phase'> & { revision: number }>();
   #unread: number[] = [];
   #readers = 0;
+  readonly #readJob: ReadJob;
+  readonly #tell: (uuid: string) => void;
 
   /** `tell` gets the UUID of each machine whose run may have changed. */
-  constructor(
-    private readonly readJob: ReadJob,
-    private readonly tell: (uuid: string) => void,
-  ) {}
+  constructor(readJob: ReadJob, tell: (uuid: string) => void) {
+    this.#readJob = readJob;
+    this.#tell = tell;
+  }
 
   of(uuid: string): Run | undefined {
     const run = this.#latest.get(uuid);
@@ -49,7 +51,7 @@ export class Runs {
   takeRun(job: number, { uuid, phase }: Listed, revision: number) {
     if (revision < (this.#latest.get(uuid)?.revision ?? 0)) return;
     this.#latest.set(uuid, { job, phase, revision });
-    this.tell(uuid);
+    this.#tell(uuid);
   }
 
   /** Reads no more. */
@@ -69,7 +71,7 @@ export class Runs {
 
   async #readOne(job: number) {
     try {
-      const { items, revision } = await this.readJob(job, OPEN_PHASES.join());
+      const { items, revision } = await this.#readJob(job, OPEN_PHASES.join());
       for (const item of items) this.takeRun(job, item, revision);
     } catch {
       setTimeout(() => void this.#read(job), AGAIN_MS);
