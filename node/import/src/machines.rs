@@ -8,7 +8,9 @@ use std::sync::LazyLock;
 use ipnet::{IpNet, Ipv4Net};
 use muster_content::Catalog;
 use muster_input::read::{Content, Node};
-use muster_model::{Bmc, BmcProtocol, Mac, Machine, Object, ObjectKind, Profile, Reservation};
+use muster_model::{
+    Bmc, BmcProtocol, Mac, Machine, Object, ObjectKind, Profile, Reservation, parse_uuid,
+};
 use regex::Regex;
 use serde_json::Value;
 
@@ -496,7 +498,7 @@ impl Draft {
 /// A valid name for a machine. That is no MAC and no UUID.
 pub fn name_of(old: &str) -> String {
     let name = super::site::plain_name(old);
-    let is_id = name.parse::<Mac>().is_ok() || name.parse::<uuid::Uuid>().is_ok();
+    let is_id = name.parse::<Mac>().is_ok() || parse_uuid(&name).is_some();
     if is_id {
         format!("host-{}", name.replace(':', "-"))
     } else {
