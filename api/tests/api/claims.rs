@@ -2,12 +2,12 @@
 
 use futures::future::join_all;
 use muster_render::machine_token;
-use muster_storage::command::{DiscoveryCommand, PowerCommand};
+use muster_storage::command::PowerCommand;
 use muster_storage::model::Status;
 use serde_json::{Value, json};
 use uuid::Uuid;
 
-use crate::common::rack::{column, mac};
+use crate::common::rack::column;
 use crate::common::{Answer, Api};
 
 const KEY: &str =
@@ -383,13 +383,7 @@ async fn an_offer_says_which_disk_a_release_would_not_erase() {
         {"kind": "workflow", "name": "release", "steps": [{"task": "wipe"}]},
     ]);
     api.apply(&objects).await.expect(200);
-    let disks = json!([{"name": "sda", "serial": "OS"}, {"name": "sdb", "serial": "DATA"}]);
-    let report = json!({"mac": mac(2), "address": "10.77.0.90", "agent": "07".repeat(32), "hardware": {"disks": disks}});
-    let inventory = DiscoveryCommand::Inventory {
-        machine: uuid_of(&api, "m2"),
-        sighting: serde_json::from_value(report).unwrap(),
-    };
-    api.propose(inventory.into()).await;
+    api.report_disks(2, &["OS", "DATA"]).await;
     api.change("m2", json!({"params": {"erase-disks": ["DATA"]}}))
         .await;
     let offer = json!({"pool": "ci", "machines": ["m2"]});

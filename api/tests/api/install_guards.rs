@@ -1,5 +1,6 @@
 //! What the node itself says against an install or a param, whatever the content packs check.
 
+use muster_storage::model::Status;
 use serde_json::{Value, json};
 
 use crate::common::Api;
@@ -56,6 +57,39 @@ async fn a_bootenv_that_does_not_say_whether_it_takes_a_layout_gets_a_warning() 
 }
 
 #[tokio::test]
+async fn a_bulk_patch_of_a_profile_warns_of_the_kept_disk_that_a_pending_install_would_erase() {
+    let api = site_with_layout(layout()).await;
+    declare_takes_layout(&api, true).await;
+    let profile =
+        json!({"kind": "profile", "name": "rack", "params": {"install-storage": layout()}});
+    api.apply(&json!([profile])).await.expect(200);
+    let from_profile = json!({"profiles": ["rack"], "params": {"install-storage": null}});
+    api.change("m1", from_profile).await;
+    api.report_disks(1, &["OS", "DATA"]).await;
+    api.install("m1").await;
+    api.finish_install("m1", Status::Done, "").await;
+    api.install("m1").await;
+
+    let patch_profile = async |root: &str, patch: &Value| {
+        let request = json!({"select": {"keys": ["rack"]}, "patch": patch});
+        let path = format!("{root}/bulk/profiles/patch");
+        let answer = api.post(&path, &request).await.expect(200).json();
+        assert_eq!(answer["done"], 1, "{answer}");
+        answer["items"][0]["warnings"].to_string()
+    };
+    let harmless = patch_profile("/api/v1", &json!({"description": "Rack 1"})).await;
+    assert!(!harmless.contains("erase"), "{harmless}");
+
+    let mut erasing = layout();
+    erasing[1]["keep"] = false.into();
+    for root in ["/api/v1/dry-run", "/api/v1"] {
+        let told = patch_profile(root, &json!({"params": {"install-storage": erasing}})).await;
+        let warning = "machine `m1`: its pending install would erase disk `DATA`";
+        assert_eq!(told.matches(warning).count(), 1, "{root}: {told}");
+    }
+}
+
+#[tokio::test]
 async fn a_volume_that_could_not_be_mounted_is_refused_at_the_request() {
     let api = site_with_layout(
         json!([{"volumes": [{"mount": "/", "fs": "xfs", "options": "nobarrier"}]}]),
@@ -98,8 +132,7 @@ async fn a_param_that_the_installed_pack_is_too_old_for_gets_no_first_value() {
 async fn a_machine_that_takes_the_mac_of_an_installed_one_gets_a_warning() {
     let api = Api::with_machines(2).await;
     api.install("m1").await;
-    api.finish_install("m1", muster_storage::model::Status::Done, "")
-        .await;
+    api.finish_install("m1", Status::Done, "").await;
     let mut swapped = Vec::new();
     for (name, other) in [("m1", "m2"), ("m2", "m1")] {
         let other = api

@@ -25,6 +25,14 @@ pub fn of_machine(rights: &Rights, state: &State, written: &Machine) -> Option<S
     visible::field(rights, &Target::machine(stored), fields::DISKS).then_some(warning)
 }
 
+/// The warnings about the machines that get params from a profile, as it is in `state`.
+pub fn kept_disk_warnings(rights: &Rights, state: &State, profile: &str) -> Vec<Warning> {
+    match state.object(ObjectKind::Profile, profile) {
+        Some(stored) => of_profiles(rights, state, &[&stored.object]),
+        None => Vec::new(),
+    }
+}
+
 /// The warnings about the machines that get params from the profiles among `written`, and are not among them.
 pub fn of_profiles(rights: &Rights, state: &State, written: &[&Object]) -> Vec<Warning> {
     // Before the write of a bulk change, the state would tell of the old params.

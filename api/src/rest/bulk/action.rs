@@ -92,6 +92,8 @@ pub struct Plan {
     /// Warnings about the whole request.
     pub notes: Vec<String>,
     pub overwritten: Option<PlannedMachine>,
+    /// The profile that it changes. What that does to machines can be told only after the write.
+    pub changed_profile: Option<String>,
 }
 
 /// What becomes of one object.
@@ -121,6 +123,7 @@ impl Plan {
             warnings: Vec::new(),
             notes: Vec::new(),
             overwritten: None,
+            changed_profile: None,
         }
     }
 
@@ -420,6 +423,7 @@ async fn plan_patch(
     Ok(Decision::from(Plan {
         report,
         warnings,
+        changed_profile: (stored.kind() == ObjectKind::Profile).then(|| stored.key()),
         ..Plan::new(record, commands)
     }))
 }

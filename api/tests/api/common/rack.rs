@@ -1,6 +1,6 @@
 //! A site with numbered machines, and ways to look at it.
 
-use muster_storage::command::Bind;
+use muster_storage::command::{Bind, DiscoveryCommand};
 use muster_storage::model::{Attempt, Status, Verdict};
 use muster_storage::{Command, State};
 use serde_json::{Value, json};
@@ -62,6 +62,24 @@ impl Api {
             sent: None,
         };
         self.propose(Command::Bind(Box::new(bind))).await;
+    }
+
+    /// The agent of `mN` reports disks with these serials.
+    pub async fn report_disks(&self, number: usize, serials: &[&str]) {
+        let disks = serials
+            .iter()
+            .zip('a'..)
+            .map(|(serial, letter)| json!({"name": format!("sd{letter}"), "serial": serial, "size_mb": 480_000}));
+        let report = json!({"mac": mac(number), "address": "10.77.0.90", "agent": "07".repeat(32),
+            "hardware": {"disks": Vec::from_iter(disks)}});
+        let machine = self
+            .cluster
+            .read(|state| state.machine(&format!("m{number}")).unwrap().uuid);
+        let inventory = DiscoveryCommand::Inventory {
+            machine,
+            sighting: serde_json::from_value(report).unwrap(),
+        };
+        self.propose(inventory.into()).await;
     }
 
     pub async fn lock(&self, name: &str) {
