@@ -12,7 +12,6 @@ mod dhcp;
 mod digests;
 mod impact;
 mod install_params;
-mod kept_disks;
 mod newer_params;
 mod param_typos;
 mod ratcheting;
@@ -29,7 +28,6 @@ pub use check::check_all;
 pub use content::{all_deleted, unpacked};
 pub use digests::Digests;
 pub use impact::{Proposed, hurts, subnet6_asks_nodes, told_of_hurts};
-pub use kept_disks::kept_disk_warnings;
 pub use newer_params::check_param_is_current;
 pub use param_typos::misspelt_params;
 pub use seal::{

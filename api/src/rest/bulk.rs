@@ -12,7 +12,7 @@ use axum::Json;
 use axum::extract::State;
 use axum::http::Method;
 use futures::future::join_all;
-use muster_site::prepare::{self, Warning};
+use muster_site::prepare;
 use muster_site::query::{self, Condition, Item, Order, Reader, Scan, Selection};
 use muster_storage::access::Rights;
 use muster_types::bulk::{self as api, Bulk, BulkItem, BulkResult, Outcome, Selector};
@@ -281,13 +281,9 @@ fn skipped(spared: PlannedMachine) -> BulkItem {
 /// Writes, and returns what the answer says about it.
 async fn carry_out(app: &App, caller: &Caller, plan: Plan) -> Result<BulkItem, Problem> {
     let outcome = write(app, caller.clone(), plan.if_match, plan.command).await?;
-    let mut of_objects = plan.warnings;
-    if let Some(profile) = &plan.changed_profile {
-        of_objects.extend(kept_disk_warnings(app, caller, profile));
-    }
     let warnings = [
         caller.use_warnings.take(),
-        prepare::told(&of_objects),
+        prepare::told(&plan.warnings),
         plan.notes,
     ]
     .concat();
@@ -302,17 +298,6 @@ async fn carry_out(app: &App, caller: &Caller, plan: Plan) -> Result<BulkItem, P
         },
         ..BulkItem::default()
     })
-}
-
-/// The pending installs that erase kept disks, now that the caller has written a profile.
-fn kept_disk_warnings(app: &App, caller: &Caller, profile: &str) -> Vec<Warning> {
-    let find = |state: &muster_storage::State| {
-        prepare::kept_disk_warnings(caller.rights(), state, profile)
-    };
-    match &caller.dry_run {
-        Some(dry_run) => dry_run.read(find).unwrap_or_default(),
-        None => app.cluster.read(find),
-    }
 }
 
 #[derive(Default)]

@@ -3,6 +3,7 @@
 pub mod conditions;
 pub mod dry_run;
 pub mod in_use;
+mod kept_disks;
 pub mod passwords;
 pub mod permit;
 pub mod rejected;
@@ -18,6 +19,7 @@ use axum::extract::FromRequestParts;
 use axum::http::request::Parts;
 use dry_run::DryRun;
 use in_use::{Assessment, UseWarnings};
+use kept_disks::PendingInstalls;
 use muster_site::cluster_error::OrProblem as _;
 use muster_site::prepare::{self, Proposed, Warning};
 use muster_storage::access::Rights;
@@ -171,6 +173,7 @@ pub async fn write(
         let assessment = Assessment::of(&caller, &rights, state, &command);
         Ok::<_, Problem>((rights, access.stored_origin(state), command, assessment))
     })?;
+    let installs = PendingInstalls::before(app, &caller, &command).await;
     let proposal = Proposal {
         request,
         actor: access.actor.clone(),
@@ -197,7 +200,10 @@ pub async fn write(
     })??;
     match (outcome.result.as_ref().err().cloned(), assessment.refusal) {
         (None, _) => {
-            caller.use_warnings.add(assessment.warnings);
+            let lost_disks = installs.warnings(app, &caller, &rights).await;
+            caller
+                .use_warnings
+                .add([lost_disks, assessment.warnings].concat());
             Ok(outcome)
         }
         (Some(Rejection::Protected { .. }), Some(refusal)) => Err(refusal),

@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 
 use crate::common::Api;
 
-fn layout() -> Value {
+pub fn layout() -> Value {
     json!([
         {"disks": {"serial": "OS"}, "volumes": [{"mount": "/"}]},
         {"disks": {"serial": "DATA"}, "keep": true, "volumes": [{"mount": "/data"}]},
@@ -54,39 +54,6 @@ async fn a_bootenv_that_does_not_say_whether_it_takes_a_layout_gets_a_warning() 
             .await
             .contains("`install-storage` cannot be used")
     );
-}
-
-#[tokio::test]
-async fn a_bulk_patch_of_a_profile_warns_of_the_kept_disk_that_a_pending_install_would_erase() {
-    let api = site_with_layout(layout()).await;
-    declare_takes_layout(&api, true).await;
-    let profile =
-        json!({"kind": "profile", "name": "rack", "params": {"install-storage": layout()}});
-    api.apply(&json!([profile])).await.expect(200);
-    let from_profile = json!({"profiles": ["rack"], "params": {"install-storage": null}});
-    api.change("m1", from_profile).await;
-    api.report_disks(1, &["OS", "DATA"]).await;
-    api.install("m1").await;
-    api.finish_install("m1", Status::Done, "").await;
-    api.install("m1").await;
-
-    let patch_profile = async |root: &str, patch: &Value| {
-        let request = json!({"select": {"keys": ["rack"]}, "patch": patch});
-        let path = format!("{root}/bulk/profiles/patch");
-        let answer = api.post(&path, &request).await.expect(200).json();
-        assert_eq!(answer["done"], 1, "{answer}");
-        answer["items"][0]["warnings"].to_string()
-    };
-    let harmless = patch_profile("/api/v1", &json!({"description": "Rack 1"})).await;
-    assert!(!harmless.contains("erase"), "{harmless}");
-
-    let mut erasing = layout();
-    erasing[1]["keep"] = false.into();
-    for root in ["/api/v1/dry-run", "/api/v1"] {
-        let told = patch_profile(root, &json!({"params": {"install-storage": erasing}})).await;
-        let warning = "machine `m1`: its pending install would erase disk `DATA`";
-        assert_eq!(told.matches(warning).count(), 1, "{root}: {told}");
-    }
 }
 
 #[tokio::test]

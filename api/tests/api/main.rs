@@ -46,6 +46,7 @@ mod installs;
 mod interfaces;
 mod ipv6;
 mod journal;
+mod kept_disks;
 mod large_apply;
 mod leases;
 mod lifecycle;

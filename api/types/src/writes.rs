@@ -17,9 +17,13 @@ pub(crate) const IN_USE: &str =
     "machine `m1` is a member of Kubernetes cluster `prod`; this request overwrites its disk";
 
 /// The kinds whose changes can take something from clients or users. Nodes say whom such a change hurts.
-pub const CAN_HURT: [ObjectKind; 7] = [
+pub const CAN_HURT: [ObjectKind; 11] = [
     ObjectKind::Machine,
     ObjectKind::Profile,
+    ObjectKind::Param,
+    ObjectKind::Bootenv,
+    ObjectKind::Medium,
+    ObjectKind::Content,
     ObjectKind::Settings,
     ObjectKind::Subnet,
     ObjectKind::Subnet6,

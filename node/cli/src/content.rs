@@ -111,9 +111,9 @@ pub async fn run(context: &Context, verb: ContentVerb) -> Result<(), Error> {
         ContentVerb::Copy { name, dir } => copy::run(context, &name, &dir).await,
         ContentVerb::Remove { name, force, mode } => {
             let call = Call::to(&DELETE_OBJECT, &["content", &name]).newer();
-            mode.write(
+            mode.delete(
                 context,
-                forced(call, force),
+                forced(call, force).cast(),
                 &format!("content pack {name} is removed"),
             )
             .await

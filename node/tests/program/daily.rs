@@ -1,6 +1,7 @@
 //! The views and the commands that operators use every day. curl plays the installers.
 
 mod faults;
+mod kept_disks;
 mod os_inputs;
 mod whole_rack;
 

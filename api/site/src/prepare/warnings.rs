@@ -16,8 +16,7 @@ use muster_types::fields;
 use super::param_typos::ParamTypos;
 use super::size::too_large;
 use super::{
-    bootenv, changed_rules, dhcp, install_params, kept_disks, newer_params, ratcheting, records,
-    steps,
+    bootenv, changed_rules, dhcp, install_params, newer_params, ratcheting, records, steps,
 };
 use crate::visible;
 
@@ -125,7 +124,6 @@ pub fn warnings_for<'a>(
     let objects = Vec::from_iter(objects);
     let mut warnings = of_each(rights, state, objects.iter().copied());
     warnings.extend(bootenv::without_install(rights, state, &objects));
-    warnings.extend(kept_disks::of_profiles(rights, state, &objects));
     warnings
 }
 
@@ -156,9 +154,6 @@ fn of_each<'a>(
             && visible::field(rights, &Target::machine(machine), fields::IN_USE)
         {
             texts.extend(state.pending_loss_of_purpose(machine));
-        }
-        if let Object::Machine(machine) = object {
-            texts.extend(kept_disks::of_machine(rights, state, machine));
         }
         if reads_steps {
             texts.extend(changed_rules::warnings(state, object));

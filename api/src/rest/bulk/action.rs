@@ -92,8 +92,6 @@ pub struct Plan {
     /// Warnings about the whole request.
     pub notes: Vec<String>,
     pub overwritten: Option<PlannedMachine>,
-    /// The profile that it changes. What that does to machines can be told only after the write.
-    pub changed_profile: Option<String>,
 }
 
 /// What becomes of one object.
@@ -123,7 +121,6 @@ impl Plan {
             warnings: Vec::new(),
             notes: Vec::new(),
             overwritten: None,
-            changed_profile: None,
         }
     }
 
@@ -423,7 +420,6 @@ async fn plan_patch(
     Ok(Decision::from(Plan {
         report,
         warnings,
-        changed_profile: (stored.kind() == ObjectKind::Profile).then(|| stored.key()),
         ..Plan::new(record, commands)
     }))
 }

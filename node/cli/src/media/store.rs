@@ -13,7 +13,7 @@ use serde_json::json;
 use super::rules::Systems;
 use super::source::Source;
 use super::{call, site};
-use crate::requests::matching;
+use crate::requests::{matching, warn};
 use crate::resource::{Mode, search, stored, upload};
 use crate::{Context, Error, confirm, content};
 
@@ -168,7 +168,8 @@ impl<'a> Destination<'a> {
         if self.known.as_ref() == Some(&medium) && self.pending.is_empty() {
             return self.finish(&medium, "is unchanged").await;
         }
-        context.client.json(put(&medium).dry_run()).await?;
+        let foreseen = context.client.ask(put(&medium).rehearsed()).await?;
+        warn(&foreseen.hurts);
         replaced.map(|known| self.confirm(known)).transpose()?;
         self.upload().await?;
         context
@@ -316,9 +317,9 @@ async fn next_step(context: &Context, medium: &Medium) -> Result<String, Error> 
 /// `muster media remove`.
 pub async fn remove(context: &Context, name: &str, mode: Mode) -> Result<(), Error> {
     let medium = site::medium(context, name).await?;
-    mode.write(
+    mode.delete(
         context,
-        call(&DELETE_OBJECT, name),
+        call(&DELETE_OBJECT, name).cast(),
         &format!("medium {name} is removed"),
     )
     .await?;

@@ -15,13 +15,13 @@ use muster_types::objects::{CREATE_OBJECT, DELETE_OBJECT, ObjectBody, PATCH_OBJE
 use serde_json::Value;
 
 use super::bulk::Many;
-use super::impact::Said;
+use super::impact::{self, Said};
 use super::selection::key_field;
 use super::{Selection, diff, plan};
 use crate::files::{self, Contents, FileArgument};
 use crate::output::cell;
 use crate::requests::{
-    forced, items, list_of, matching, pages, show, singular, tell, tell_of_trial, told_in,
+    forced, items, list_of, matching, pages, show, singular, tell, tell_of_trial, told_in, warn,
 };
 use crate::resource::consent::Consent;
 use crate::resource::node_removal;
@@ -58,6 +58,15 @@ impl Mode {
         let answer = context.client.json(self.of(call)).await?;
         tell(&told_in(&answer)?);
         self.print(context, answer, done)
+    }
+
+    /// As [`Mode::write`], for a deletion. Its answer is empty, so a dry run has to say whom it hurts.
+    pub async fn delete(self, context: &Context, call: Call, done: &str) -> Result<(), Error> {
+        if !self.dry_run {
+            let foreseen = impact::preview(context, call.clone().rehearsed()).await?;
+            warn(&foreseen.unwrap_or_default().hurts);
+        }
+        self.write(context, call, done).await
     }
 
     fn print(self, context: &Context, answer: Value, done: &str) -> Result<(), Error> {

@@ -1,0 +1,226 @@
+//! Each write that makes a pending install erase a kept disk says so, and its dry run does too.
+
+use muster_storage::model::Status;
+use serde_json::{Value, json};
+
+use crate::common::Api;
+use crate::install_guards::layout;
+
+const LOSS: &str = "machine `m1`: its pending install would erase disk `DATA`";
+const POSSIBLE_LOSS: &str = "machine `m1`: its pending install may erase disk `DATA`";
+const JSON: &str = "content-type: application/json";
+
+/// The layout without `keep`.
+fn erasing() -> Value {
+    let mut erasing = layout();
+    erasing[1]["keep"] = false.into();
+    erasing
+}
+
+fn declaration(default: &Value) -> Value {
+    json!({"name": "install-storage", "schema": {"format": "storage-layout"}, "default": default})
+}
+
+fn param(default: &Value) -> Value {
+    let mut param = declaration(default);
+    param["kind"] = "param".into();
+    param
+}
+
+fn pack(version: &str, default: &Value) -> Value {
+    json!({"name": "disks", "version": version, "declares": [declaration(default)]})
+}
+
+fn profile(name: &str, layout: &Value) -> Value {
+    json!({"kind": "profile", "name": name, "params": {"install-storage": layout}})
+}
+
+/// The set `disks` has these objects, which give the machines `layout()`. Each machine was installed with it, has the
+/// profile `rack` if that exists, and has a second install pending.
+async fn reinstalling(machines: usize, objects: &Value) -> Api {
+    let api = Api::with_machines(machines).await;
+    let bootenv = json!({"kind": "bootenv", "name": "deb", "partial": true, "takes_layout": true});
+    api.apply(&json!([bootenv])).await.expect(200);
+    let applied = api.post("/api/v1/sets/disks/apply", objects).await;
+    let has_profile = applied.expect(200).json().to_string().contains("\"rack\"");
+    for number in 1..=machines {
+        let name = format!("m{number}");
+        if has_profile {
+            api.change(&name, json!({"profiles": ["rack"]})).await;
+        }
+        api.report_disks(number, &["OS", "DATA"]).await;
+        api.install(&name).await;
+        api.finish_install(&name, Status::Done, "").await;
+        api.install(&name).await;
+    }
+    api
+}
+
+/// The warnings about pending installs in the answers to the dry run of `METHOD /path`, and to the request itself.
+async fn warnings(api: &Api, request: &str, body: &Value) -> [Vec<String>; 2] {
+    let mut told = [Vec::new(), Vec::new()];
+    let requests = [request.replacen(" /", " /dry-run/", 1), request.to_owned()];
+    for (request, told) in requests.iter().zip(&mut told) {
+        let answer = api.by(JSON, request, body.clone()).await;
+        if answer.status == 204 {
+            continue;
+        }
+        let answer = answer.expect(200).json();
+        let texts = [&answer["warnings"], &answer["items"][0]["warnings"]];
+        let texts = texts.into_iter().filter_map(Value::as_array).flatten();
+        let texts = texts.filter_map(Value::as_str).map(str::to_owned);
+        told.extend(texts.filter(|text| text.contains("pending install")));
+    }
+    told
+}
+
+#[track_caller]
+fn assert_only(told: &[String], warning: &str, request: &str) {
+    assert!(
+        matches!(told, [only] if only.starts_with(warning)),
+        "{request}: {told:?}"
+    );
+}
+
+#[tokio::test]
+async fn a_changed_layout_is_warned_of_wherever_it_is_set() {
+    let by_default = json!([param(&layout())]);
+    let by_profile = json!([param(&erasing()), profile("rack", &layout())]);
+    let by_global = json!([param(&erasing()), profile("global", &layout())]);
+    let mut by_pack = json!([pack("1.0.0", &layout())]);
+    by_pack[0]["kind"] = "content".into();
+    let params = json!({"params": {"install-storage": erasing()}});
+    let default = json!({"default": erasing()});
+    let bulk = |key: &str, patch: &Value| json!({"select": {"keys": [key]}, "patch": patch});
+    let cases = [
+        (&by_default, "PATCH /machines/m1", params.clone()),
+        (
+            &by_default,
+            "POST /bulk/machines/patch",
+            bulk("m1", &params),
+        ),
+        (
+            &by_default,
+            "PATCH /params/install-storage",
+            default.clone(),
+        ),
+        (
+            &by_default,
+            "POST /bulk/params/patch",
+            bulk("install-storage", &default),
+        ),
+        (
+            &by_default,
+            "POST /sets/disks/apply",
+            json!([param(&erasing())]),
+        ),
+        (
+            &by_default,
+            "POST /apply",
+            json!([profile("global", &erasing())]),
+        ),
+        (&by_profile, "PATCH /machines/m1", json!({"profiles": []})),
+        (&by_profile, "PATCH /profiles/rack", params.clone()),
+        (
+            &by_profile,
+            "POST /bulk/profiles/patch",
+            bulk("rack", &params),
+        ),
+        (
+            &by_global,
+            "POST /bulk/profiles/delete",
+            json!({"select": {"keys": ["global"]}}),
+        ),
+        (
+            &by_global,
+            "POST /sets/disks/apply?prune=true",
+            json!([param(&erasing())]),
+        ),
+        (
+            &by_pack,
+            "POST /apply/content",
+            json!({"content": [pack("1.1.0", &erasing())]}),
+        ),
+    ];
+    for (objects, request, body) in cases {
+        let api = reinstalling(1, objects).await;
+        for told in warnings(&api, request, &body).await {
+            assert_only(&told, LOSS, request);
+        }
+    }
+}
+
+/// The answer to a deletion is empty, so clients make a dry run first.
+#[tokio::test]
+async fn the_dry_run_of_a_deletion_says_that_it_hurts() {
+    let objects = json!([param(&erasing()), profile("global", &layout())]);
+    let api = reinstalling(1, &objects).await;
+    for (path, warning) in [
+        ("profiles/global", LOSS),
+        ("params/install-storage", POSSIBLE_LOSS),
+    ] {
+        let answer = api.delete(&format!("/api/v1/dry-run/{path}")).await;
+        let hurts = answer.expect(200).json()["hurts"].take();
+        let hurts: Vec<String> = serde_json::from_value(hurts).unwrap();
+        assert_only(&hurts, warning, path);
+    }
+}
+
+#[tokio::test]
+async fn an_install_whose_disks_are_unknown_is_warned_of_at_each_change_of_its_layout() {
+    let api = reinstalling(1, &json!([param(&layout())])).await;
+    for (request, body) in [
+        ("PATCH /bootenvs/deb", json!({"takes_layout": null})),
+        (
+            "PATCH /params/install-storage",
+            json!({"default": erasing()}),
+        ),
+    ] {
+        for told in warnings(&api, request, &body).await {
+            assert_only(&told, POSSIBLE_LOSS, request);
+        }
+    }
+}
+
+#[tokio::test]
+async fn a_write_that_adds_no_loss_gets_no_warning() {
+    let objects = json!([param(&layout()), profile("rack", &layout())]);
+    let api = reinstalling(1, &objects).await;
+    let is_silent = async |request: &str, body: Value| {
+        let told = warnings(&api, request, &body).await;
+        assert!(told.concat().is_empty(), "{request}: {told:?}");
+    };
+    // The profile hides the default.
+    is_silent(
+        "PATCH /params/install-storage",
+        json!({"default": erasing()}),
+    )
+    .await;
+    // The loss is known before the next two writes, and the last one ends it.
+    api.change("m1", json!({"profiles": []})).await;
+    is_silent("PATCH /params/secret", json!({"description": "Other"})).await;
+    is_silent("PATCH /machines/m1", json!({"description": "Other"})).await;
+    is_silent("PATCH /machines/m1", json!({"profiles": ["rack"]})).await;
+}
+
+#[tokio::test]
+async fn many_machines_are_counted() {
+    let api = reinstalling(13, &json!([param(&layout())])).await;
+    let change = json!({"default": erasing()});
+    for told in warnings(&api, "PATCH /params/install-storage", &change).await {
+        assert_eq!(told.len(), 11, "{told:?}");
+        assert!(told[10].starts_with("and 3 more"), "{told:?}");
+    }
+}
+
+#[tokio::test]
+async fn a_user_who_may_not_read_the_disks_is_warned_without_their_names() {
+    let api = reinstalling(1, &json!([param(&layout())])).await;
+    let rules = json!([{"verbs": ["write"], "kinds": ["machines"], "fields": ["params"]}]);
+    let user = api.robot("params", rules).await;
+    let change = json!({"params": {"install-storage": erasing()}});
+    let answer = api.by(&user, "PATCH /machines/m1", change).await;
+    let told = answer.expect(200).json()["warnings"].to_string();
+    assert!(told.contains("whose disks you may not read"), "{told}");
+    assert!(!told.contains("DATA"), "{told}");
+}
