@@ -155,6 +155,14 @@ impl Mirror {
         let http = builder()
             .build()
             .or_else(|_| builder().tls_certs_only([]).build());
+        // Scripts that name a proxy such as `ftp://HOST` work in 0.7.0, which ignores it.
+        if http.is_err() && through.is_some() {
+            let direct = Self::new(address, Some(DIRECT))?;
+            super::warn(
+                "the proxy is ignored, because its URL is not of the form http://HOST:PORT",
+            );
+            return Ok(direct);
+        }
         let http = http.map_err(|error| Error::Failed(chain(&error)))?;
         let proxy = match proxy {
             Some(DIRECT) => None,

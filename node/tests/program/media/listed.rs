@@ -141,6 +141,11 @@ fn proxies_and_credentials_are_used_but_not_kept() {
         (format!("HTTP_PROXY={url} {ADD}"), 0, "GET http://"),
         (format!("HTTP_PROXY={url} {ADD} --proxy DIRECT"), 0, "GET /"),
         (
+            format!("{ADD} --proxy {}", secret.replace("http:", "ftp:")),
+            0,
+            "GET /",
+        ),
+        (
             format!("{ADD} --mirror {secret}"),
             0,
             "\nauthorization: Basic",
