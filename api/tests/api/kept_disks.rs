@@ -1,9 +1,12 @@
 //! Each write that makes a pending install erase a kept disk says so, and its dry run does too.
 
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
 use muster_storage::model::Status;
 use serde_json::{Value, json};
 
 use crate::common::Api;
+use crate::common::rack::{mac, machine};
 use crate::install_guards::layout;
 
 const LOSS: &str = "machine `m1`: its pending install would erase disk `DATA`";
@@ -29,6 +32,12 @@ fn param(default: &Value) -> Value {
 
 fn pack(version: &str, default: &Value) -> Value {
     json!({"name": "disks", "version": version, "declares": [declaration(default)]})
+}
+
+fn applied_pack(default: &Value) -> Value {
+    let mut pack = pack("1.0.0", default);
+    pack["kind"] = "content".into();
+    pack
 }
 
 fn profile(name: &str, layout: &Value) -> Value {
@@ -87,8 +96,9 @@ async fn a_changed_layout_is_warned_of_wherever_it_is_set() {
     let by_default = json!([param(&layout())]);
     let by_profile = json!([param(&erasing()), profile("rack", &layout())]);
     let by_global = json!([param(&erasing()), profile("global", &layout())]);
-    let mut by_pack = json!([pack("1.0.0", &layout())]);
-    by_pack[0]["kind"] = "content".into();
+    let by_pack = json!([applied_pack(&layout())]);
+    let with_other = json!([param(&layout()), profile("other", &erasing())]);
+    let sheet = format!("name,mac,profiles\nm1,{},other\n", mac(1));
     let params = json!({"params": {"install-storage": erasing()}});
     let default = json!({"default": erasing()});
     let bulk = |key: &str, patch: &Value| json!({"select": {"keys": [key]}, "patch": patch});
@@ -121,6 +131,11 @@ async fn a_changed_layout_is_warned_of_wherever_it_is_set() {
         ),
         (&by_profile, "PATCH /machines/m1", json!({"profiles": []})),
         (&by_profile, "PATCH /profiles/rack", params.clone()),
+        (
+            &with_other,
+            "POST /import/machines",
+            json!({"file": STANDARD.encode(sheet)}),
+        ),
         (
             &by_profile,
             "POST /bulk/profiles/patch",
@@ -167,17 +182,54 @@ async fn the_dry_run_of_a_deletion_says_that_it_hurts() {
 }
 
 #[tokio::test]
-async fn an_install_whose_disks_are_unknown_is_warned_of_at_each_change_of_its_layout() {
+async fn an_install_whose_disks_are_unknown_is_warned_of_at_each_change_of_their_choice() {
     let api = reinstalling(1, &json!([param(&layout())])).await;
+    let medium = |file: &str| json!({"name": "os", "system": "os", "files": {"k": "vmlinuz", file: "vmlinuz"}, "boot": {"kernel": "k"}});
+    api.put("/api/v1/media/os", &medium("other"))
+        .await
+        .expect(201);
+    let from_medium = json!({"system": "os", "kernel": null});
+    api.patch("/api/v1/bootenvs/deb", &from_medium)
+        .await
+        .expect(200);
+    let hook = json!({"params": {"install-layout-hook": "partition"}});
     for (request, body) in [
-        ("PATCH /bootenvs/deb", json!({"takes_layout": null})),
+        // The site's own param may mean something else than that of the built-in packs.
+        (
+            "POST /apply",
+            json!([{"kind": "param", "name": "install-disk"}]),
+        ),
         (
             "PATCH /params/install-storage",
             json!({"default": erasing()}),
         ),
+        ("PATCH /machines/m1", hook),
+        ("PUT /media/os", medium("disk.img.gz")),
+        ("PATCH /bootenvs/deb", json!({"takes_layout": null})),
+        ("PATCH /bootenvs/deb", json!({"takes_install_disk": false})),
     ] {
         for told in warnings(&api, request, &body).await {
             assert_only(&told, POSSIBLE_LOSS, request);
+        }
+    }
+}
+
+#[tokio::test]
+async fn a_disk_that_only_the_pending_install_keeps_is_warned_of_with_and_without_an_inventory() {
+    for has_inventory in [true, false] {
+        let api = reinstalling(0, &json!([machine(1), param(&layout())])).await;
+        if has_inventory {
+            api.report_disks(1, &["OS", "DATA"]).await;
+        }
+        api.install("m1").await;
+        let request = "PATCH /params/install-storage";
+        let mut other_mount = layout();
+        other_mount[1]["volumes"][0]["mount"] = "/srv".into();
+        let told = warnings(&api, request, &json!({"default": other_mount})).await;
+        assert!(told.concat().is_empty(), "{told:?}");
+        for told in warnings(&api, request, &json!({"default": erasing()})).await {
+            let warning = "machine `m1`: its pending install may now erase disks";
+            assert_only(&told, warning, request);
         }
     }
 }
@@ -201,6 +253,38 @@ async fn a_write_that_adds_no_loss_gets_no_warning() {
     is_silent("PATCH /params/secret", json!({"description": "Other"})).await;
     is_silent("PATCH /machines/m1", json!({"description": "Other"})).await;
     is_silent("PATCH /machines/m1", json!({"profiles": ["rack"]})).await;
+}
+
+#[tokio::test]
+async fn a_repeated_request_is_warned_of_again() {
+    let api = reinstalling(1, &json!([param(&layout())])).await;
+    for _ in 0..2 {
+        let change = json!({"default": erasing()});
+        let answer = api.by(
+            "idempotency-key: abc",
+            "PATCH /params/install-storage",
+            change,
+        );
+        let told = answer.await.expect(200).json()["warnings"].to_string();
+        assert!(told.contains(LOSS), "{told}");
+    }
+}
+
+#[tokio::test]
+async fn the_preview_of_an_upgrade_that_waits_for_a_running_install_has_the_warning() {
+    let api = reinstalling(2, &json!([applied_pack(&layout())])).await;
+    let reads_layout = json!({"kernel_args": "groups={{ params['install-storage'] | length }}"});
+    api.patch("/api/v1/bootenvs/deb", &reads_layout)
+        .await
+        .expect(200);
+    api.start_install("m2").await;
+    let upgrade = json!({"content": [pack("1.1.0", &erasing())]});
+    api.post("/api/v1/apply/content", &upgrade)
+        .await
+        .expect(409);
+    let preview = api.post("/api/v1/dry-run/apply/content", &upgrade).await;
+    let told = preview.expect(200).json()["warnings"].to_string();
+    assert!(told.contains(LOSS), "{told}");
 }
 
 #[tokio::test]

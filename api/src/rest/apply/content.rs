@@ -9,7 +9,7 @@ use muster_render::template::trial::{Case, Overlay, varied};
 use muster_site::prepare;
 use muster_storage::access::Rights;
 use muster_storage::command::PutMode;
-use muster_storage::model::{Machine, Object};
+use muster_storage::model::{InstallPhase, Machine, Object};
 use muster_storage::{Command, State};
 use muster_types::apply::{self as api, ChangedText, ContentOrder, ContentResult};
 use muster_types::{Problem, ProblemReason};
@@ -63,7 +63,7 @@ async fn install(
         (Err(problem), Some(dry_run))
             if problem.reason() == Some(ProblemReason::InstallRunning) =>
         {
-            dry_run.after_installs(&app);
+            dry_run.after_installs(&app, |install| install.phase == InstallPhase::Open);
             (send().await?, Some(problem.detail))
         }
         (outcome, _) => (outcome?, None),

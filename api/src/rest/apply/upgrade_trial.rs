@@ -43,7 +43,9 @@ pub async fn run(app: &App, caller: &Caller, packs: &[Object], write: Command) -
         return vec!["only for an administrator are future installs, workflows and tokens tried against the new packs".to_owned()];
     }
     let copies = [(); 2].map(|()| DryRun::default());
-    copies.iter().for_each(|copy| copy.after_installs(app));
+    copies
+        .iter()
+        .for_each(|copy| copy.after_installs(app, |_| true));
     let [_, upgraded] = &copies;
     let accepts = |copy: &DryRun| {
         let outcome = copy.apply(app, app.cluster.own_proposal(write.clone()));

@@ -89,13 +89,9 @@ async fn import(
         .filter(|it| !it.is_empty())
         .enumerate()
     {
-        write(
-            &app,
-            caller.for_object(&number.to_string()),
-            None,
-            Command::Many(part),
-        )
-        .await?;
+        let of_part = caller.for_object(&number.to_string());
+        write(&app, of_part.clone(), None, Command::Many(part)).await?;
+        caller.use_warnings.add(of_part.use_warnings.take());
     }
     let warnings = match &caller.dry_run {
         Some(dry_run) => dry_run.result(rights, &objects).0,

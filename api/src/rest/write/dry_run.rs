@@ -14,7 +14,7 @@ use muster_site::prepare::{Digests, Warning};
 use muster_site::{prepare, view, visible};
 use muster_storage::access::Rights;
 use muster_storage::event::{Action, Subject};
-use muster_storage::model::{Object, Token};
+use muster_storage::model::{Install, Object, Token};
 use muster_storage::state::DryRunState;
 use muster_storage::{Change, Command, Outcome, Proposal, Revision, State};
 use muster_types::values::{Fields, to_json};
@@ -135,10 +135,10 @@ impl DryRun {
         Ok(outcome)
     }
 
-    /// Begins again, as if all installs had ended.
-    pub fn after_installs(&self, app: &App) {
+    /// Begins again, as if these installs had ended.
+    pub fn after_installs(&self, app: &App, has_ended: impl Fn(&Install) -> bool) {
         let mut copy = app.cluster.read(State::dry_run);
-        copy.forget_installs();
+        copy.forget_installs(has_ended);
         self.0.lock().copy = Some(copy);
     }
 

@@ -3,6 +3,8 @@
 //!
 //! The installs are compared before and after the write, because their disks follow from objects of several kinds.
 
+mod plan;
+
 use std::collections::BTreeSet;
 
 use muster_site::visible;
@@ -11,11 +13,11 @@ use muster_storage::model::{Machine, ObjectKind};
 use muster_storage::state::GLOBAL;
 use muster_storage::{Command, State, listing};
 use muster_types::fields;
-use serde_json::Value;
 use uuid::Uuid;
 
 use super::Caller;
 use crate::App;
+use plan::KeptDiskPlan;
 
 /// How many machines an answer names. It leaves room for the other warnings of the write.
 const NAMED_MAX: usize = 10;
@@ -24,18 +26,10 @@ const NAMED_MAX: usize = 10;
 const PLANNED_AT_ONCE: usize = 100;
 
 const HIDDEN_MACHINES: &str = "a pending install of a machine whose disks you may not read may now erase data that a \
-                               storage layout has kept; ask an administrator to run `muster doctor`";
+                               storage layout has kept; ask an administrator to check it";
 
-/// The pending installs that a command can affect: their machines, and what they erased before it.
-pub struct PendingInstalls(Vec<(Uuid, Option<KeptDiskLoss>)>);
-
-/// The kept disks that a pending install erases.
-#[derive(PartialEq)]
-struct KeptDiskLoss {
-    warning: String,
-    /// If Muster cannot tell the disks of an install, the warning is always the same, and only these show a change.
-    disk_params: Vec<Option<Value>>,
-}
+/// The pending installs that a command can affect: their machines, and their plans before it.
+pub struct PendingInstalls(Vec<(Uuid, KeptDiskPlan)>);
 
 impl PendingInstalls {
     pub async fn before(app: &App, caller: &Caller, command: &Command) -> Self {
@@ -46,9 +40,18 @@ impl PendingInstalls {
             return Self(installs);
         }
         let machines = caller.read_written(app, |state| changed.pending_installs(state));
+        // The first try has already caused its losses, and the client may not have got that answer.
+        let is_repeated = caller.repeats(app);
+        let plan = |state: &State, uuid: Uuid| match is_repeated {
+            true => Some((uuid, KeptDiskPlan::default())),
+            false => Some((
+                uuid,
+                KeptDiskPlan::of(state, state.machine_with_uuid(uuid)?)?,
+            )),
+        };
         for piece in machines.chunks(PLANNED_AT_ONCE) {
             installs.extend(caller.read_written(app, |state| {
-                Vec::from_iter(piece.iter().map(|&uuid| (uuid, loss_of(state, uuid))))
+                Vec::from_iter(piece.iter().filter_map(|uuid| plan(state, *uuid)))
             }));
             tokio::task::coop::consume_budget().await;
         }
@@ -75,24 +78,15 @@ impl PendingInstalls {
 fn new_losses(
     rights: &Rights,
     state: &State,
-    installs: &[(Uuid, Option<KeptDiskLoss>)],
+    installs: &[(Uuid, KeptDiskPlan)],
 ) -> Vec<Option<String>> {
-    let new_loss = |(uuid, before): &(Uuid, Option<KeptDiskLoss>)| {
+    let new_loss = |(uuid, before): &(Uuid, KeptDiskPlan)| {
         let machine = state.machine_with_uuid(*uuid)?;
-        let loss = loss_of(state, *uuid).filter(|loss| Some(loss) != before.as_ref())?;
+        let warning = before.new_loss(state, machine)?;
         let is_readable = visible::field(rights, &Target::machine(machine), fields::DISKS);
-        Some(is_readable.then(|| format!("machine `{}`: {}", machine.name, loss.warning)))
+        Some(is_readable.then(|| format!("machine `{}`: {warning}", machine.name)))
     };
     installs.iter().filter_map(new_loss).collect()
-}
-
-fn loss_of(state: &State, machine: Uuid) -> Option<KeptDiskLoss> {
-    let machine = state.machine_with_uuid(machine)?;
-    let value = |name| state.plain_param(Some(machine), name).cloned();
-    Some(KeptDiskLoss {
-        warning: state.pending_loss_of_kept_disks(machine)?,
-        disk_params: state.plan_params().map(value).collect(),
-    })
 }
 
 /// The objects that a command writes or deletes, as far as the disks of installs depend on them.

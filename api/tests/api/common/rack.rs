@@ -4,6 +4,7 @@ use muster_storage::command::{Bind, DiscoveryCommand};
 use muster_storage::model::{Attempt, Status, Verdict};
 use muster_storage::{Command, State};
 use serde_json::{Value, json};
+use uuid::Uuid;
 
 use super::{Api, client};
 
@@ -97,8 +98,8 @@ impl Api {
         .expect(201);
     }
 
-    /// The machine boots its installer, which reports.
-    pub async fn finish_install(&self, name: &str, status: Status, report: &str) {
+    /// The machine boots its installer. Returns its UUID, and the attempt that has begun.
+    pub async fn start_install(&self, name: &str) -> (Uuid, Attempt) {
         let install = self
             .cluster
             .read(|state| state.install(state.machine(name)?.uuid).cloned())
@@ -115,10 +116,13 @@ impl Api {
             node,
         })
         .await;
-        let verdict = Some(Verdict {
-            attempt: attempt(1),
-            status,
-        });
+        (machine, attempt(1))
+    }
+
+    /// The machine boots its installer, which reports.
+    pub async fn finish_install(&self, name: &str, status: Status, report: &str) {
+        let (machine, attempt) = self.start_install(name).await;
+        let verdict = Some(Verdict { attempt, status });
         self.propose(Command::Report {
             machine,
             body: report.to_owned(),

@@ -8,12 +8,13 @@ use muster_client::{Call, Error as ClientError, Upload};
 use muster_content::media::{artifact_path, short, valid_name};
 use muster_model::{Artifact, Medium, Sha256};
 use muster_types::objects::{DELETE_OBJECT, GET_OBJECT, Item, ObjectBody, PUT_OBJECT};
+use muster_types::writes::DryRun;
 use serde_json::json;
 
 use super::rules::Systems;
 use super::source::Source;
 use super::{call, site};
-use crate::requests::{matching, warn};
+use crate::requests::{matching, read, warn};
 use crate::resource::{Mode, search, stored, upload};
 use crate::{Context, Error, confirm, content};
 
@@ -203,6 +204,8 @@ impl<'a> Destination<'a> {
 
     async fn rehearse(&self, medium: &Medium) -> Result<(), Error> {
         let answer = self.context.client.json(put(medium).dry_run()).await?;
+        // Its other warnings are about the files that are not uploaded.
+        warn(&read::<DryRun>(&answer)?.hurts);
         let size = self.pending.values().map(|(_, size, _)| size).sum();
         eprintln!("muster: {} would be uploaded", indicatif::HumanBytes(size));
         self.options.mode.print_changes(self.context, vec![answer])

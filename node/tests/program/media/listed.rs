@@ -141,11 +141,6 @@ fn proxies_and_credentials_are_used_but_not_kept() {
         (format!("HTTP_PROXY={url} {ADD}"), 0, "GET http://"),
         (format!("HTTP_PROXY={url} {ADD} --proxy DIRECT"), 0, "GET /"),
         (
-            format!("{ADD} --proxy {}", secret.replace("http:", "ftp:")),
-            0,
-            "GET /",
-        ),
-        (
             format!("{ADD} --mirror {secret}"),
             0,
             "\nauthorization: Basic",
@@ -156,6 +151,9 @@ fn proxies_and_credentials_are_used_but_not_kept() {
         assert!(!lab.check(&line, code, "").contains("hidden"), "{line}");
         assert!(mirror.asked().contains(sent), "{line}");
     }
+    let unusable = format!("{ADD} --proxy {}", secret.replace("http:", "ftp:"));
+    let said = lab.check(&unusable, 0, "the proxy is ignored");
+    assert!(!said.contains("hidden") && mirror.asked().contains("GET /"));
     assert_eq!(lab.json("media get rocky-9")["mirror"], *url);
     lab.check(&format!("media mirror roky-9 {url}"), 2, "rocky-9");
     lab.done(&format!("media mirror alma-9 {url}"));

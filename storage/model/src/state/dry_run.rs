@@ -7,7 +7,7 @@ use uuid::Uuid;
 
 use super::table::State;
 use crate::command::{Entry, Outcome, Proposal, Rejection};
-use crate::{Change, Feature, Object, ObjectKind, Record, Revision, Timestamp};
+use crate::{Change, Feature, Install, Object, ObjectKind, Record, Revision, Timestamp};
 
 /// A copy of the parts of the state that the writes of users need. It has no leases and no history.
 #[derive(Debug)]
@@ -57,9 +57,9 @@ impl DryRunState {
         }
     }
 
-    /// Goes on as if no machine were being installed.
-    pub fn forget_installs(&mut self) {
-        self.0.installs.clear();
+    /// Goes on as if these installs did not exist.
+    pub fn forget_installs(&mut self, is_meant: impl Fn(&Install) -> bool) {
+        self.0.installs.retain(|_, install| !is_meant(install));
     }
 
     /// Takes an object out of the copy, without any check.

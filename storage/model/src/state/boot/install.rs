@@ -41,12 +41,6 @@ impl State {
         self.install(machine).filter(|install| install.is_active())
     }
 
-    /// An install with an open attempt, if there is one. Its machine uses the files and tokens that it got.
-    pub fn open_install(&self) -> Option<&Install> {
-        let mut installs = self.installs.values().map(Arc::as_ref);
-        installs.find(|install| install.phase == InstallPhase::Open)
-    }
-
     /// Whether the machine can use the token of this attempt now.
     pub fn admits(&self, machine: Uuid, attempt: Attempt) -> bool {
         self.install(machine)
