@@ -216,21 +216,60 @@ async fn an_install_whose_disks_are_unknown_is_warned_of_at_each_change_of_their
 
 #[tokio::test]
 async fn a_disk_that_only_the_pending_install_keeps_is_warned_of_with_and_without_an_inventory() {
+    let default = |layout: Value| ("PATCH /params/install-storage", json!({"default": layout}));
+    let keeps_remaining = |system: &str, mount: &str| {
+        json!([
+            {"disks": {"serial": system}, "volumes": [{"mount": "/"}]},
+            {"disks": "remaining", "keep": true, "volumes": [{"mount": mount}]},
+        ])
+    };
+    let cases = [
+        default(erasing()),
+        default(json!([layout()[0]])),
+        default(keeps_remaining("DATA", "/data")),
+        ("PATCH /bootenvs/deb", json!({"takes_layout": null})),
+    ];
     for has_inventory in [true, false] {
-        let api = reinstalling(0, &json!([machine(1), param(&layout())])).await;
-        if has_inventory {
-            api.report_disks(1, &["OS", "DATA"]).await;
+        for (request, body) in &cases {
+            let objects = json!([machine(1), param(&keeps_remaining("OS", "/data"))]);
+            let api = reinstalling(0, &objects).await;
+            if has_inventory {
+                api.report_disks(1, &["OS", "DATA"]).await;
+            }
+            api.install("m1").await;
+            let (harmless, other_mount) = default(keeps_remaining("OS", "/srv"));
+            let told = warnings(&api, harmless, &other_mount).await;
+            assert!(told.concat().is_empty(), "{told:?}");
+            for told in warnings(&api, request, body).await {
+                let warning = "machine `m1`: its pending install may no longer keep";
+                assert_only(&told, warning, &body.to_string());
+            }
         }
-        api.install("m1").await;
-        let request = "PATCH /params/install-storage";
-        let mut other_mount = layout();
-        other_mount[1]["volumes"][0]["mount"] = "/srv".into();
-        let told = warnings(&api, request, &json!({"default": other_mount})).await;
-        assert!(told.concat().is_empty(), "{told:?}");
-        for told in warnings(&api, request, &json!({"default": erasing()})).await {
-            let warning = "machine `m1`: its pending install may now erase disks";
-            assert_only(&told, warning, request);
-        }
+    }
+}
+
+#[tokio::test]
+async fn a_bootenv_that_begins_to_say_that_it_takes_a_layout_gets_no_warning() {
+    let api = reinstalling(0, &json!([machine(1), param(&layout())])).await;
+    let unsaid = json!({"takes_layout": null});
+    api.patch("/api/v1/bootenvs/deb", &unsaid).await.expect(200);
+    api.install("m1").await;
+    let told = warnings(&api, "PATCH /bootenvs/deb", &json!({"takes_layout": true})).await;
+    assert!(told.concat().is_empty(), "{told:?}");
+}
+
+#[tokio::test]
+async fn a_known_loss_does_not_hide_that_of_an_adopted_disk() {
+    let api = reinstalling(1, &json!([param(&layout())])).await;
+    api.report_disks(1, &["OS", "DATA", "OLD"]).await;
+    let with_old_disk = |keep: bool| {
+        let old = json!({"disks": {"serial": "OLD"}, "keep": keep, "volumes": [{"mount": "/srv"}]});
+        json!({"params": {"install-storage": [erasing()[0], erasing()[1], old]}})
+    };
+    api.change("m1", with_old_disk(true)).await;
+    for told in warnings(&api, "PATCH /machines/m1", &with_old_disk(false)).await {
+        assert_only(&told, LOSS, "the patch");
+        assert!(told[0].ends_with("no longer keep other disks"), "{told:?}");
     }
 }
 

@@ -1,17 +1,32 @@
 //! What one pending install does with kept disks, and whether a change has made that worse.
 
 use muster_storage::State;
-use muster_storage::model::{Bootenv, InstallDisks, Machine};
+use muster_storage::model::{Bootenv, Machine};
 use serde_json::Value;
 
 /// What a pending install does with the disks that an earlier install has kept, and with those that its own layout keeps.
 #[derive(Default)]
 pub struct KeptDiskPlan {
     loss: Option<KeptDiskLoss>,
-    /// Those of the groups that its layout keeps.
-    selectors: Vec<Value>,
-    /// The serials of the disks of these groups, if Muster can tell them.
-    serials: Option<Vec<String>>,
+    /// None if its layout keeps no group.
+    choice: Option<LayoutChoice>,
+    /// The serials of the disks that its layout keeps and no earlier install has kept, if Muster can tell them.
+    unrecorded: Option<Vec<String>>,
+}
+
+/// All that decides which disks a layout keeps. The other groups count too, because a group can keep the remaining disks.
+struct LayoutChoice {
+    takes_layout: Option<bool>,
+    /// Each selector with its count, and whether its group is kept.
+    selectors: Vec<(Value, usize, bool)>,
+}
+
+impl LayoutChoice {
+    /// A content upgrade makes old installers say that they take a layout, which endangers nothing.
+    fn keeps_same_disks(&self, before: &Self) -> bool {
+        self.selectors == before.selectors
+            && (self.takes_layout == before.takes_layout || self.takes_layout == Some(true))
+    }
 }
 
 /// The disks that an earlier install has kept, and that the pending one erases.
@@ -28,42 +43,50 @@ struct KeptDiskLoss {
 impl KeptDiskPlan {
     pub fn of(state: &State, machine: &Machine) -> Option<Self> {
         let install = PendingInstall::of(state, machine)?;
-        let selectors = install.kept_selectors();
-        let disks = selectors.first().and_then(|_| install.disks());
+        let choice = install.choice();
         Some(Self {
             loss: install.loss(),
-            selectors,
-            serials: disks.map(|disks| disks.kept.iter().map(|disk| disk.serial.clone()).collect()),
+            unrecorded: choice.as_ref().and_then(|_| install.unrecorded_disks()),
+            choice,
         })
     }
 
-    /// A warning if the install, as it is in `state`, erases more than in this plan.
+    /// A warning if the install, as it is in `state`, keeps less than in this plan.
     pub fn new_loss(&self, state: &State, machine: &Machine) -> Option<String> {
         let install = PendingInstall::of(state, machine)?;
-        match install.loss() {
-            Some(loss) if Some(&loss) != self.loss.as_ref() => Some(loss.warning),
-            _ => self.is_dropped_by(&install).then(|| {
-                format!(
-                    "its pending install may now erase disks that its storage layout kept before this change; check \
-                     them with `muster machines storage {}`",
-                    machine.name
-                )
-            }),
+        let loss = install
+            .loss()
+            .filter(|loss| Some(loss) != self.loss.as_ref());
+        match (loss, self.may_lose_unrecorded(&install)) {
+            (None, false) => None,
+            (Some(loss), false) => Some(loss.warning),
+            (Some(loss), true) => Some(format!(
+                "{}. It may also no longer keep other disks",
+                loss.warning
+            )),
+            (None, true) => Some(format!(
+                "its pending install may no longer keep the disks that it kept before this change; check them with \
+                 `muster machines storage {}`",
+                machine.name
+            )),
         }
     }
 
-    /// This needs no record of an earlier install. There is none for a disk that the pending install adopts, for a
-    /// machine without an inventory, and before schema 9.
-    fn is_dropped_by(&self, install: &PendingInstall<'_>) -> bool {
-        if self.selectors.is_empty() {
+    /// A kept disk has no record if the pending install adopts it, if the machine has no inventory, or before schema 9.
+    /// So only the write that takes it out of the layout can warn of it.
+    fn may_lose_unrecorded(&self, install: &PendingInstall<'_>) -> bool {
+        let Some(choice) = &self.choice else {
+            return false;
+        };
+        if self.unrecorded.as_ref().is_some_and(Vec::is_empty) {
             return false;
         }
-        if let Some((kept, disks)) = self.serials.as_ref().zip(install.disks()) {
-            return disks.erased().any(|disk| kept.contains(&disk.serial));
+        match self.unrecorded.as_ref().zip(install.unrecorded_disks()) {
+            Some((before, after)) => before.iter().any(|serial| !after.contains(serial)),
+            None => !install
+                .choice()
+                .is_some_and(|now| now.keeps_same_disks(choice)),
         }
-        let still_kept = install.kept_selectors();
-        let mut selectors = self.selectors.iter();
-        selectors.any(|selector| !still_kept.contains(selector))
     }
 }
 
@@ -93,21 +116,32 @@ impl<'a> PendingInstall<'a> {
         self.state.takes_layout(self.machine, self.bootenv)
     }
 
-    fn disks(&self) -> Option<InstallDisks<'a>> {
-        self.state
-            .install_disks(self.machine, self.bootenv, |name| self.param(name))
+    fn unrecorded_disks(&self) -> Option<Vec<String>> {
+        let disks = self
+            .state
+            .install_disks(self.machine, self.bootenv, |name| self.param(name))?;
+        let recorded = &self.state.lifecycle(self.machine.uuid).disks;
+        let is_recorded = |serial: &String| recorded.get(serial).is_some_and(|disk| disk.is_kept);
+        let serials = disks.kept.iter().map(|disk| disk.serial.clone());
+        Some(serials.filter(|serial| !is_recorded(serial)).collect())
     }
 
-    fn kept_selectors(&self) -> Vec<Value> {
-        let plan = self.state.storage_plan(None, |name| self.param(name), None);
-        let plan = plan
-            .and_then(Result::ok)
-            .filter(|_| self.takes_layout() != Some(false));
-        let groups = plan.into_iter().flat_map(|plan| plan.groups);
-        let kept = groups.filter(|group| group.keep);
-        kept.flat_map(|group| group.selectors)
-            .map(|chosen| chosen.selector)
-            .collect()
+    fn choice(&self) -> Option<LayoutChoice> {
+        let plan = self
+            .state
+            .storage_plan(None, |name| self.param(name), None)?
+            .ok()?;
+        let selectors = plan.groups.iter().flat_map(|group| {
+            let selectors = group.selectors.iter();
+            selectors.map(|chosen| (chosen.selector.clone(), chosen.count, group.keep))
+        });
+        plan.groups
+            .iter()
+            .any(|group| group.keep)
+            .then(|| LayoutChoice {
+                takes_layout: self.takes_layout(),
+                selectors: selectors.collect(),
+            })
     }
 
     fn loss(&self) -> Option<KeptDiskLoss> {
