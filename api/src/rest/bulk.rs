@@ -27,7 +27,7 @@ use muster_types::{Code, Problem};
 
 use super::lookup;
 use super::request::body::Document;
-use super::write::{AuthenticatedCaller, Caller, write};
+use super::write::{AuthenticatedCaller, Caller, kept_disks, write};
 use crate::rest::handlers::Handlers;
 use crate::rest::request::extract::{Forced, ResourcePath};
 use crate::{App, Shared, audit};
@@ -77,6 +77,7 @@ async fn change<C: Change>(
     let mut work = Work {
         app: &app,
         caller: &caller,
+        resource,
         path: format!("{ROOT}/bulk/{}/{}", resource.plural(), C::VERB),
         action: C::action(resource, body)?,
         force,
@@ -169,6 +170,7 @@ async fn condition_of(
 struct Work<'a> {
     app: &'a App,
     caller: &'a Caller,
+    resource: Resource,
     /// For the audit record.
     path: String,
     action: Action,
@@ -198,7 +200,7 @@ impl Work<'_> {
             return self.answer.add(key, Outcome::Left, BulkItem::default());
         }
         let mut plan = match item {
-            _ if self.caller.for_object(&key).repeats(self.app) => Ok(Decision::Unchanged),
+            _ if self.caller.for_object(&key).repeats(self.app) => Ok(self.repeat(&key).await),
             Ok(Some(item)) => self.decide(&item).await,
             other => other.map(|_| Decision::Unchanged),
         };
@@ -208,6 +210,17 @@ impl Work<'_> {
         self.planned += usize::from(matches!(plan, Ok(Decision::Write(_))));
         self.pending.push((key, plan));
         tokio::task::coop::consume_budget().await;
+    }
+
+    async fn repeat(&self, key: &str) -> Decision {
+        let Resource::Objects(kind) = self.resource else {
+            return Decision::Unchanged;
+        };
+        // A request can name a machine by its MAC, and the first try may have deleted the object.
+        let item = lookup::item(self.caller.rights(), self.app, self.resource, key);
+        let key = item.map_or_else(|| key.to_owned(), |item| item.key());
+        let warnings = kept_disks::repeated_warnings(self.app, self.caller, vec![(kind, key)]);
+        Decision::Repeated(warnings.await)
     }
 
     async fn decide(&self, item: &Item) -> Result<Decision, Problem> {
@@ -233,6 +246,9 @@ impl Work<'_> {
                     .map(|item| (Outcome::Done, item)),
                 Ok(Decision::Skip(spared)) => Ok((Outcome::Unchanged, skipped(spared))),
                 Ok(Decision::Unchanged) => Ok((Outcome::Unchanged, BulkItem::default())),
+                Ok(Decision::Repeated(warnings)) => {
+                    Ok((Outcome::Unchanged, with_warnings(warnings)))
+                }
                 Err(problem) => Err(problem),
             };
             (key, written)
@@ -287,17 +303,24 @@ async fn carry_out(app: &App, caller: &Caller, plan: Plan) -> Result<BulkItem, P
         plan.notes,
     ]
     .concat();
-    let warnings = Some(warnings).filter(|texts| !texts.is_empty());
+    let mut item = with_warnings(warnings);
+    item.told.trial = plan.report.map(|it| it.trial());
     let dry_run = caller.dry_run.as_ref();
     Ok(BulkItem {
         changes: dry_run.map(|it| it.differences(app, caller.rights(), &outcome)),
         plan: plan.overwritten,
+        ..item
+    })
+}
+
+fn with_warnings(warnings: Vec<String>) -> BulkItem {
+    BulkItem {
         told: Told {
-            warnings,
-            trial: plan.report.map(|it| it.trial()),
+            warnings: Some(warnings).filter(|texts| !texts.is_empty()),
+            trial: None,
         },
         ..BulkItem::default()
-    })
+    }
 }
 
 #[derive(Default)]

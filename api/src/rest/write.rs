@@ -3,7 +3,7 @@
 pub mod conditions;
 pub mod dry_run;
 pub mod in_use;
-mod kept_disks;
+pub mod kept_disks;
 pub mod passwords;
 pub mod permit;
 pub mod rejected;
@@ -19,7 +19,7 @@ use axum::extract::FromRequestParts;
 use axum::http::request::Parts;
 use dry_run::DryRun;
 use in_use::{Assessment, UseWarnings};
-use kept_disks::PendingInstalls;
+use kept_disks::KeptDiskCheck;
 use muster_site::cluster_error::OrProblem as _;
 use muster_site::prepare::{self, Proposed, Warning};
 use muster_storage::access::Rights;
@@ -173,7 +173,7 @@ pub async fn write(
         let assessment = Assessment::of(&caller, &rights, state, &command);
         Ok::<_, Problem>((rights, access.stored_origin(state), command, assessment))
     })?;
-    let installs = PendingInstalls::before(app, &caller, &command).await;
+    let disk_check = KeptDiskCheck::before(app, &caller, &command).await;
     let proposal = Proposal {
         request,
         actor: access.actor.clone(),
@@ -200,7 +200,7 @@ pub async fn write(
     })??;
     match (outcome.result.as_ref().err().cloned(), assessment.refusal) {
         (None, _) => {
-            let lost_disks = installs.warnings(app, &caller, &rights).await;
+            let lost_disks = disk_check.warnings(app, &caller, &rights).await;
             caller
                 .use_warnings
                 .add([lost_disks, assessment.warnings].concat());

@@ -1,12 +1,14 @@
 //! Each write that makes a pending install erase a kept disk says so, and its dry run does too.
 
+mod later_installs;
+
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use muster_storage::model::Status;
 use serde_json::{Value, json};
 
-use crate::common::Api;
 use crate::common::rack::{mac, machine};
+use crate::common::{Answer, Api};
 use crate::install_guards::layout;
 
 const LOSS: &str = "machine `m1`: its pending install would erase disk `DATA`";
@@ -44,9 +46,9 @@ fn profile(name: &str, layout: &Value) -> Value {
     json!({"kind": "profile", "name": name, "params": {"install-storage": layout}})
 }
 
-/// The set `disks` has these objects, which give the machines `layout()`. Each machine was installed with it, has the
-/// profile `rack` if that exists, and has a second install pending.
-async fn reinstalling(machines: usize, objects: &Value) -> Api {
+/// The set `disks` has these objects, which give the machines `layout()`. Each machine was installed with it, and has the
+/// profile `rack` if that exists.
+async fn installed(machines: usize, objects: &Value) -> Api {
     let api = Api::with_machines(machines).await;
     let bootenv = json!({"kind": "bootenv", "name": "deb", "partial": true, "takes_layout": true});
     api.apply(&json!([bootenv])).await.expect(200);
@@ -60,7 +62,15 @@ async fn reinstalling(machines: usize, objects: &Value) -> Api {
         api.report_disks(number, &["OS", "DATA"]).await;
         api.install(&name).await;
         api.finish_install(&name, Status::Done, "").await;
-        api.install(&name).await;
+    }
+    api
+}
+
+/// The same, and each machine has a second install pending.
+async fn reinstalling(machines: usize, objects: &Value) -> Api {
+    let api = installed(machines, objects).await;
+    for number in 1..=machines {
+        api.install(&format!("m{number}")).await;
     }
     api
 }
@@ -71,16 +81,20 @@ async fn warnings(api: &Api, request: &str, body: &Value) -> [Vec<String>; 2] {
     let requests = [request.replacen(" /", " /dry-run/", 1), request.to_owned()];
     for (request, told) in requests.iter().zip(&mut told) {
         let answer = api.by(JSON, request, body.clone()).await;
-        if answer.status == 204 {
-            continue;
-        }
-        let answer = answer.expect(200).json();
-        let texts = [&answer["warnings"], &answer["items"][0]["warnings"]];
-        let texts = texts.into_iter().filter_map(Value::as_array).flatten();
-        let texts = texts.filter_map(Value::as_str).map(str::to_owned);
-        told.extend(texts.filter(|text| text.contains("pending install")));
+        *told = warnings_in(&answer);
     }
     told
+}
+
+fn warnings_in(answer: &Answer) -> Vec<String> {
+    assert!(answer.status.is_success(), "{}", answer.text);
+    let answer = answer.json();
+    let texts = [&answer["warnings"], &answer["items"][0]["warnings"]];
+    let texts = texts.into_iter().filter_map(Value::as_array).flatten();
+    let texts = texts.filter_map(Value::as_str).map(str::to_owned);
+    texts
+        .filter(|text| text.contains("pending install"))
+        .collect()
 }
 
 #[track_caller]
@@ -296,16 +310,46 @@ async fn a_write_that_adds_no_loss_gets_no_warning() {
 
 #[tokio::test]
 async fn a_repeated_request_is_warned_of_again() {
-    let api = reinstalling(1, &json!([param(&layout())])).await;
-    for _ in 0..2 {
-        let change = json!({"default": erasing()});
-        let answer = api.by(
-            "idempotency-key: abc",
+    let objects = json!([param(&layout()), profile("other", &erasing())]);
+    let sheet = format!("name,mac,profiles\nm1,{},other\n", mac(1));
+    let bulk = |key: &str| json!({"select": {"keys": [key]}, "patch": {"profiles": ["other"]}});
+    for (request, body) in [
+        (
             "PATCH /params/install-storage",
-            change,
-        );
-        let told = answer.await.expect(200).json()["warnings"].to_string();
-        assert!(told.contains(LOSS), "{told}");
+            json!({"default": erasing()}),
+        ),
+        ("POST /bulk/machines/patch", bulk("m1")),
+        ("POST /bulk/machines/patch", bulk(&mac(1))),
+        (
+            "POST /import/machines",
+            json!({"file": STANDARD.encode(sheet)}),
+        ),
+    ] {
+        let api = reinstalling(1, &objects).await;
+        for _ in 0..2 {
+            let answer = api.by("idempotency-key: abc", request, body.clone()).await;
+            assert_only(&warnings_in(&answer), LOSS, request);
+        }
+    }
+}
+
+#[tokio::test]
+async fn each_request_of_an_install_is_warned_of_also_with_force() {
+    let install = json!({"bootenv": "deb", "reinstall": true, "select": {"keys": ["m1"]}});
+    for (request, body) in [
+        ("POST /machines/m1/install", json!({"bootenv": "deb"})),
+        (
+            "POST /machines/m1/install?force=true",
+            json!({"bootenv": "deb"}),
+        ),
+        ("POST /bulk/machines/install", install),
+    ] {
+        let api = installed(1, &json!([param(&layout())])).await;
+        api.change("m1", json!({"params": {"install-storage": erasing()}}))
+            .await;
+        for told in warnings(&api, request, &body).await {
+            assert_only(&told, LOSS, request);
+        }
     }
 }
 

@@ -1,5 +1,7 @@
-//! An apply with more changes than one log entry holds.
+//! An apply or an import with more changes than one log entry holds.
 
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
 use muster_storage::Command;
 use muster_storage::model::Machine;
 use serde_json::{Value, json};
@@ -62,4 +64,28 @@ async fn deletions_come_last_and_a_second_run_does_the_rest() {
     let owner = api.get("/api/v1/machines/10.77.0.9").await.expect(200);
     assert_eq!(owner.json()["name"], "m1");
     api.get("/api/v1/machines/renamed").await.expect(404);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
+async fn the_retry_of_an_interrupted_import_writes_the_rest() {
+    let api = Api::new().await;
+    let rows = (1..=COUNT).map(|number| format!("m{number},{}\n", mac(number)));
+    let sheet = format!("name,mac\n{}", String::from_iter(rows));
+    let body = json!({"file": STANDARD.encode(sheet)});
+    let import = || {
+        api.by(
+            "idempotency-key: abc",
+            "POST /import/machines",
+            body.clone(),
+        )
+    };
+
+    // The client leaves after the first part.
+    tokio::select! {
+        answer = import() => panic!("there was only one part: {}", answer.status),
+        _ = until("the first part is written", || machines(&api) > 0) => {}
+    }
+    import().await.expect(200);
+    assert_eq!(machines(&api), COUNT);
 }

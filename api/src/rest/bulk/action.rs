@@ -99,6 +99,8 @@ pub enum Decision {
     Write(Box<Plan>),
     /// It is already as it should be.
     Unchanged,
+    /// The first try of this request has written it. With the warnings that can be given again.
+    Repeated(Vec<String>),
     Skip(PlannedMachine),
 }
 

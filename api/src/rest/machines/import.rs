@@ -32,7 +32,7 @@ use crate::rest::objects::patch::Patch;
 use crate::rest::request::body::Document;
 use crate::rest::request::extract::Forced;
 use crate::rest::write::settle::{admitted, settle};
-use crate::rest::write::{AuthenticatedCaller, permit, rejected, trial, write};
+use crate::rest::write::{AuthenticatedCaller, Caller, kept_disks, permit, rejected, trial, write};
 use crate::{App, Shared};
 use wanted::{Unanswered, Wanted, Wish};
 
@@ -81,18 +81,8 @@ async fn import(
     } = plan_that_fits(&app, rights, &request, force).await?;
     let report = trial::before_write(&app, rights, &objects, &[], force).await?;
     let hurts = caller.hurts(&app, &objects, &[]).await;
-    let (items, commands): (Vec<_>, Vec<_>) =
-        steps.into_iter().map(|it| (it.item, it.commands)).unzip();
-    for (number, part) in commands
-        .chunks(Command::MANY_MAX / 2)
-        .map(<[_]>::concat)
-        .filter(|it| !it.is_empty())
-        .enumerate()
-    {
-        let of_part = caller.for_object(&number.to_string());
-        write(&app, of_part.clone(), None, Command::Many(part)).await?;
-        caller.use_warnings.add(of_part.use_warnings.take());
-    }
+    write_steps(&app, &caller, &steps).await?;
+    let items = steps.into_iter().map(|step| step.item).collect();
     let warnings = match &caller.dry_run {
         Some(dry_run) => dry_run.result(rights, &objects).0,
         None => app
@@ -118,6 +108,31 @@ async fn import(
         items,
         told,
     }))
+}
+
+/// Writes the steps in parts. The idempotency key of a part is its first row with a write: a retry has nothing to write
+/// for the parts that were applied, so with numbered parts, the remaining ones would count as applied.
+async fn write_steps(app: &App, caller: &Caller, steps: &[Step]) -> Result<(), Problem> {
+    let of_row = |step: &Step| caller.for_object(&format!("row {}", step.item.row));
+    if steps.iter().any(|step| of_row(step).repeats(app)) {
+        let kind = ObjectKind::Machine;
+        let machines = steps
+            .iter()
+            .filter(|step| step.commands.is_empty() && step.item.kind == kind.singular())
+            .map(|step| (kind, step.item.key.clone()));
+        let warnings = kept_disks::repeated_warnings(app, caller, machines.collect()).await;
+        caller.use_warnings.add(warnings);
+    }
+    for part in steps.chunks(Command::MANY_MAX / 2) {
+        let Some(first) = part.iter().find(|step| !step.commands.is_empty()) else {
+            continue;
+        };
+        let commands = part.iter().flat_map(|step| step.commands.clone()).collect();
+        let of_part = of_row(first);
+        write(app, of_part.clone(), None, Command::Many(commands)).await?;
+        caller.use_warnings.add(of_part.use_warnings.take());
+    }
+    Ok(())
 }
 
 /// What a sheet would write.

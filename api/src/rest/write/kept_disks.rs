@@ -1,153 +1,128 @@
-//! Warns when a write makes a pending install erase disks that a storage layout has kept. The request of the install
-//! could not say that, and an installer does not recognise an adopted disk.
+//! Warns when a write requests an install that erases disks which a storage layout has kept, or makes a pending install
+//! erase them. An installer does not recognise an adopted disk.
 //!
 //! The installs are compared before and after the write, because their disks follow from objects of several kinds.
 
 mod plan;
+mod scope;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use muster_site::visible;
 use muster_storage::access::{Rights, Target};
 use muster_storage::model::{Machine, ObjectKind};
-use muster_storage::state::GLOBAL;
 use muster_storage::{Command, State, listing};
 use muster_types::fields;
 use uuid::Uuid;
 
 use super::Caller;
 use crate::App;
-use plan::KeptDiskPlan;
+use plan::KeptDiskPlans;
+use scope::InstallScope;
 
 /// How many machines an answer names. It leaves room for the other warnings of the write.
 const NAMED_MAX: usize = 10;
 
-/// How many installs are planned under one lock of the state.
-const PLANNED_AT_ONCE: usize = 100;
+/// How many machines are read under one lock of the state.
+const READ_AT_ONCE: usize = 100;
 
 const HIDDEN_MACHINES: &str = "a pending install of a machine whose disks you may not read may now erase data that a \
                                storage layout has kept; ask an administrator to check it";
 
-/// The pending installs that a command can affect: their machines, and their plans before it.
-pub struct PendingInstalls(Vec<(Uuid, KeptDiskPlan)>);
+/// The pending installs that a write can affect, as they are before it.
+#[derive(Default)]
+pub struct KeptDiskCheck {
+    scope: InstallScope,
+    plans: BTreeMap<Uuid, KeptDiskPlans>,
+}
 
-impl PendingInstalls {
+impl KeptDiskCheck {
     pub async fn before(app: &App, caller: &Caller, command: &Command) -> Self {
-        let mut changed = ChangedObjects::default();
-        changed.add(command);
-        let mut installs = Vec::new();
-        if changed.is_empty() {
-            return Self(installs);
+        let mut scope = InstallScope::default();
+        scope.add_command(command);
+        if scope.is_empty() {
+            return Self::default();
         }
-        let machines = caller.read_written(app, |state| changed.pending_installs(state));
         // The first try has already caused its losses, and the client may not have got that answer.
-        let is_repeated = caller.repeats(app);
-        let plan = |state: &State, uuid: Uuid| match is_repeated {
-            true => Some((uuid, KeptDiskPlan::default())),
-            false => Some((
-                uuid,
-                KeptDiskPlan::of(state, state.machine_with_uuid(uuid)?)?,
-            )),
-        };
-        for piece in machines.chunks(PLANNED_AT_ONCE) {
-            installs.extend(caller.read_written(app, |state| {
-                Vec::from_iter(piece.iter().filter_map(|uuid| plan(state, *uuid)))
-            }));
-            tokio::task::coop::consume_budget().await;
+        let reports_old_losses = scope.requests_installs() || caller.repeats(app);
+        Self::of(app, caller, scope, reports_old_losses).await
+    }
+
+    async fn of(app: &App, caller: &Caller, scope: InstallScope, reports_old_losses: bool) -> Self {
+        let machines = caller.read_written(app, |state| {
+            [
+                scope.dependent_machines(state),
+                scope.requested_machines(state),
+            ]
+            .concat()
+        });
+        let plans = read_machines(app, caller, &machines, |state, machine| {
+            Some((machine.uuid, KeptDiskPlans::of(state, machine)?))
+        });
+        let mut plans = BTreeMap::from_iter(plans.await);
+        if reports_old_losses {
+            plans.values_mut().for_each(KeptDiskPlans::forget_losses);
         }
-        Self(installs)
+        Self { scope, plans }
     }
 
     /// The warnings after the command was applied.
     pub async fn warnings(&self, app: &App, caller: &Caller, rights: &Rights) -> Vec<String> {
-        let mut texts = Vec::new();
-        for piece in self.0.chunks(PLANNED_AT_ONCE) {
-            texts.extend(caller.read_written(app, |state| new_losses(rights, state, piece)));
-            tokio::task::coop::consume_budget().await;
+        let mut machines = BTreeSet::from_iter(self.plans.keys().copied());
+        if self.scope.requests_installs() {
+            machines.extend(caller.read_written(app, |state| self.scope.requested_machines(state)));
         }
+        let (machines, unplanned) = (Vec::from_iter(machines), KeptDiskPlans::default());
+        // None stands for a machine whose disks the user may not read.
+        let texts = read_machines(app, caller, &machines, |state, machine| {
+            let before = self.plans.get(&machine.uuid).unwrap_or(&unplanned);
+            let warning = before.new_loss(state, machine)?;
+            let is_readable = visible::field(rights, &Target::machine(machine), fields::DISKS);
+            Some(is_readable.then(|| format!("machine `{}`: {warning}", machine.name)))
+        });
+        let texts = texts.await;
         let has_hidden = texts.contains(&None);
-        let named = texts.into_iter().flatten();
-        let mut warnings =
-            listing::shortened(named, NAMED_MAX, " pending installs that erase kept disks");
+        let by_name = BTreeSet::from_iter(texts.into_iter().flatten());
+        let mut warnings = listing::shortened(
+            by_name,
+            NAMED_MAX,
+            " pending installs that erase kept disks",
+        );
         warnings.extend(has_hidden.then(|| HIDDEN_MACHINES.to_owned()));
         warnings
     }
 }
 
-/// A text for each of these installs whose loss is new. None in its place if the user may not read the disks.
-fn new_losses(
-    rights: &Rights,
-    state: &State,
-    installs: &[(Uuid, KeptDiskPlan)],
-) -> Vec<Option<String>> {
-    let new_loss = |(uuid, before): &(Uuid, KeptDiskPlan)| {
-        let machine = state.machine_with_uuid(*uuid)?;
-        let warning = before.new_loss(state, machine)?;
-        let is_readable = visible::field(rights, &Target::machine(machine), fields::DISKS);
-        Some(is_readable.then(|| format!("machine `{}`: {warning}", machine.name)))
-    };
-    installs.iter().filter_map(new_loss).collect()
+/// The warnings for a repeated request that has written these objects at its first try, and does not write them again.
+pub async fn repeated_warnings(
+    app: &App,
+    caller: &Caller,
+    objects: Vec<(ObjectKind, String)>,
+) -> Vec<String> {
+    let mut scope = InstallScope::default();
+    for (kind, key) in objects {
+        scope.add_object(kind, key);
+    }
+    let check = KeptDiskCheck::of(app, caller, scope, true).await;
+    check.warnings(app, caller, caller.rights()).await
 }
 
-/// The objects that a command writes or deletes, as far as the disks of installs depend on them.
-#[derive(Default)]
-struct ChangedObjects {
-    machines: BTreeSet<String>,
-    profiles: BTreeSet<String>,
-    /// Whether there is one on which any machine can depend.
-    has_site_wide: bool,
-}
-
-impl ChangedObjects {
-    fn add(&mut self, command: &Command) {
-        let (kind, key) = match command {
-            Command::Many(parts) => return parts.iter().for_each(|part| self.add(part)),
-            Command::Put { object, .. } | Command::Apply { object, .. } => {
-                (object.kind(), object.key())
-            }
-            Command::Delete { kind, key } | Command::Prune { kind, key, .. } => {
-                (*kind, key.clone())
-            }
-            _ => return,
-        };
-        match kind {
-            ObjectKind::Machine => {
-                self.machines.insert(key);
-            }
-            ObjectKind::Profile if key != GLOBAL => {
-                self.profiles.insert(key);
-            }
-            ObjectKind::Profile
-            | ObjectKind::Param
-            | ObjectKind::Bootenv
-            | ObjectKind::Medium
-            | ObjectKind::Content => self.has_site_wide = true,
-            _ => {}
-        }
+/// What `read` finds for these machines. Writes get their turns meanwhile.
+async fn read_machines<T>(
+    app: &App,
+    caller: &Caller,
+    machines: &[Uuid],
+    read: impl Fn(&State, &Machine) -> Option<T>,
+) -> Vec<T> {
+    let mut found = Vec::new();
+    for piece in machines.chunks(READ_AT_ONCE) {
+        found.extend(caller.read_written(app, |state| {
+            let existing = piece
+                .iter()
+                .filter_map(|uuid| state.machine_with_uuid(*uuid));
+            Vec::from_iter(existing.filter_map(|machine| read(state, machine)))
+        }));
+        tokio::task::coop::consume_budget().await;
     }
-
-    fn is_empty(&self) -> bool {
-        self.machines.is_empty() && self.profiles.is_empty() && !self.has_site_wide
-    }
-
-    /// The machines that depend on these objects, and have a pending install.
-    fn pending_installs(&self, state: &State) -> Vec<Uuid> {
-        let is_affected = |machine: &&Machine| {
-            let mut profiles = machine.profiles.iter();
-            self.has_site_wide
-                || self.machines.contains(&machine.name)
-                || profiles.any(|name| self.profiles.contains(name))
-        };
-        // A bulk change has a write for each machine, so that must not read all the others.
-        let affected: Vec<&Machine> = if self.profiles.is_empty() && !self.has_site_wide {
-            let names = self.machines.iter();
-            names.filter_map(|name| state.machine(name)).collect()
-        } else {
-            state.all::<Machine>().filter(is_affected).collect()
-        };
-        let uuids = affected.into_iter().map(|machine| machine.uuid);
-        uuids
-            .filter(|uuid| state.active_install(*uuid).is_some())
-            .collect()
-    }
+    found
 }

@@ -5,6 +5,7 @@ pub(super) mod install;
 pub(super) mod install_checks;
 pub(super) mod loaders;
 pub(super) mod media;
+pub(super) mod pending_installs;
 pub(super) mod plan;
 pub(super) mod signed;
 pub(super) mod subnet;

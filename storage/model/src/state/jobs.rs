@@ -56,8 +56,8 @@ use super::table::{Context, Meta, State};
 use crate::command::{Effect, JobCommand, JobOrder, Rejection};
 use crate::event::{Action, Subject};
 use crate::{
-    Actor, Agents, Feature, Job, JobPhase, JobStatus, Machine, Output, Run, RunChange, RunPhase,
-    SelectorSyntax, Sha256, Timestamp,
+    Actor, Agents, Feature, Job, JobPhase, JobStatus, JobStep, Machine, Output, Run, RunChange,
+    RunPhase, SelectorSyntax, Sha256, Timestamp,
 };
 
 /// For how long a job is kept after its end, in seconds.
@@ -128,6 +128,22 @@ impl State {
     pub(super) fn open_runs_of(&self, machine: Uuid) -> impl DoubleEndedIterator<Item = &Run> {
         let jobs = self.jobs.job_of.range((machine, 0)..=(machine, u64::MAX));
         jobs.filter_map(move |(_, job)| self.run_of(*job, machine).map(Arc::as_ref))
+    }
+
+    /// The steps that a machine may still do in its job, with their numbers. The present one is among them.
+    pub(super) fn steps_left<'a>(
+        &'a self,
+        run: &'a Run,
+    ) -> impl Iterator<Item = (usize, &'a JobStep)> {
+        // A retry after a clean-up begins its workflow again.
+        let first = run
+            .failure
+            .as_ref()
+            .map_or(run.step, |failure| failure.from.min(run.step));
+        let open = self.job(run.job).filter(|_| run.phase.is_open());
+        open.into_iter()
+            .flat_map(|(job, _)| job.steps_of(run))
+            .filter(move |(number, _)| *number >= first)
     }
 
     /// The outputs that a machine has left in a job. For the nil UUID, the newest of each name.

@@ -27,6 +27,7 @@ mod uses;
 pub use audit::journal::TAIL_OCTETS_MAX;
 pub use boot::install_checks::InstallFindings;
 pub use boot::media::{INSTALL_MEDIUM, no_medium};
+pub use boot::pending_installs::PendingInstall;
 pub use boot::plan::{BootClient, BootPlan, BootTarget};
 pub use boot::signed::{SignedLoader, UsualLoader};
 pub use boot::subnet::BootSubnet;

@@ -150,9 +150,7 @@ impl State {
                 format!("job {} (`{}`) may still erase it", job.id, job.name)
             }
             None => {
-                let install = self
-                    .active_install(machine.uuid)
-                    .filter(|install| !install.is_suspended())?;
+                let install = self.runnable_install(machine.uuid)?;
                 format!(
                     "its pending install with `{}` will erase it",
                     install.bootenv

@@ -1,17 +1,94 @@
-//! What one pending install does with kept disks, and whether a change has made that worse.
+//! What the pending installs of one machine do with kept disks, and whether a change has made that worse.
 
 use muster_storage::State;
-use muster_storage::model::{Bootenv, Machine};
+use muster_storage::model::Machine;
+use muster_storage::state::PendingInstall;
 use serde_json::Value;
+
+/// The plans of a machine's pending installs, the last one first. They are compared in this order, because a job can
+/// finish the first install during a write.
+#[derive(Default)]
+pub struct KeptDiskPlans(Vec<KeptDiskPlan>);
+
+impl KeptDiskPlans {
+    /// None if the machine has no pending install.
+    pub fn of(state: &State, machine: &Machine) -> Option<Self> {
+        let installs = state.pending_installs(machine);
+        let last_first = installs.iter().rev();
+        let plans = last_first.map(|install| KeptDiskPlan::of(state, install));
+        (!installs.is_empty()).then(|| Self(plans.collect()))
+    }
+
+    /// Makes [`KeptDiskPlans::new_loss`] also report the losses that these plans have already.
+    pub fn forget_losses(&mut self) {
+        for plan in &mut self.0 {
+            plan.loss = None;
+        }
+    }
+
+    /// A warning if an install of the machine, as it is in `state`, keeps less than in these plans.
+    pub fn new_loss(&self, state: &State, machine: &Machine) -> Option<String> {
+        let (installs, unplanned) = (state.pending_installs(machine), KeptDiskPlan::default());
+        let plans = self.0.iter().chain(std::iter::repeat(&unplanned));
+        let pairs = installs.iter().rev().zip(plans);
+        let mut warnings =
+            Vec::from_iter(pairs.filter_map(|(install, plan)| plan.new_loss(state, install)));
+        // The earliest install is the one that loses the data.
+        warnings.pop()
+    }
+}
 
 /// What a pending install does with the disks that an earlier install has kept, and with those that its own layout keeps.
 #[derive(Default)]
-pub struct KeptDiskPlan {
+struct KeptDiskPlan {
     loss: Option<KeptDiskLoss>,
     /// None if its layout keeps no group.
     choice: Option<LayoutChoice>,
     /// The serials of the disks that its layout keeps and no earlier install has kept, if Muster can tell them.
     unrecorded: Option<Vec<String>>,
+}
+
+impl KeptDiskPlan {
+    fn of(state: &State, install: &PendingInstall<'_>) -> Self {
+        let choice = LayoutChoice::of(state, install);
+        Self {
+            loss: KeptDiskLoss::of(state, install),
+            unrecorded: choice.as_ref().and_then(|_| install.newly_kept_disks()),
+            choice,
+        }
+    }
+
+    fn new_loss(&self, state: &State, install: &PendingInstall<'_>) -> Option<String> {
+        let loss = KeptDiskLoss::of(state, install).filter(|loss| Some(loss) != self.loss.as_ref());
+        match (loss, self.may_lose_unrecorded(state, install)) {
+            (None, false) => None,
+            (Some(loss), false) => Some(loss.warning),
+            (Some(loss), true) => Some(format!(
+                "{}. It may also no longer keep other disks",
+                loss.warning
+            )),
+            (None, true) => Some(
+                install.warning("may no longer keep the disks that it kept before this change"),
+            ),
+        }
+    }
+
+    /// A kept disk has no record if the pending install adopts it, if the machine has no inventory, or before schema 9.
+    /// So only the write that takes it out of the layout can warn of it.
+    fn may_lose_unrecorded(&self, state: &State, install: &PendingInstall<'_>) -> bool {
+        let Some(choice) = &self.choice else {
+            return false;
+        };
+        if self.unrecorded.as_ref().is_some_and(Vec::is_empty) {
+            return false;
+        }
+        match self.unrecorded.as_ref().zip(install.newly_kept_disks()) {
+            Some((before, after)) => before.iter().any(|serial| !after.contains(serial)),
+            None => {
+                !LayoutChoice::of(state, install).is_some_and(|now| now.keeps_same_disks(choice))
+            }
+        }
+    }
 }
 
 /// All that decides which disks a layout keeps. The other groups count too, because a group can keep the remaining disks.
@@ -22,6 +99,20 @@ struct LayoutChoice {
 }
 
 impl LayoutChoice {
+    fn of(state: &State, install: &PendingInstall<'_>) -> Option<Self> {
+        let plan = state
+            .storage_plan(None, |name| install.param(name), None)?
+            .ok()?;
+        let selectors = plan.groups.iter().flat_map(|group| {
+            let selectors = group.selectors.iter();
+            selectors.map(|chosen| (chosen.selector.clone(), chosen.count, group.keep))
+        });
+        plan.groups.iter().any(|group| group.keep).then(|| Self {
+            takes_layout: install.takes_layout(),
+            selectors: selectors.collect(),
+        })
+    }
+
     /// A content upgrade makes old installers say that they take a layout, which endangers nothing.
     fn keeps_same_disks(&self, before: &Self) -> bool {
         self.selectors == before.selectors
@@ -40,118 +131,15 @@ struct KeptDiskLoss {
     takes_install_disk: Option<bool>,
 }
 
-impl KeptDiskPlan {
-    pub fn of(state: &State, machine: &Machine) -> Option<Self> {
-        let install = PendingInstall::of(state, machine)?;
-        let choice = install.choice();
+impl KeptDiskLoss {
+    fn of(state: &State, install: &PendingInstall<'_>) -> Option<Self> {
+        let warning = install.loss_of_kept_disks()?;
+        let names = state.plan_params().chain(state.disk_params());
         Some(Self {
-            loss: install.loss(),
-            unrecorded: choice.as_ref().and_then(|_| install.unrecorded_disks()),
-            choice,
-        })
-    }
-
-    /// A warning if the install, as it is in `state`, keeps less than in this plan.
-    pub fn new_loss(&self, state: &State, machine: &Machine) -> Option<String> {
-        let install = PendingInstall::of(state, machine)?;
-        let loss = install
-            .loss()
-            .filter(|loss| Some(loss) != self.loss.as_ref());
-        match (loss, self.may_lose_unrecorded(&install)) {
-            (None, false) => None,
-            (Some(loss), false) => Some(loss.warning),
-            (Some(loss), true) => Some(format!(
-                "{}. It may also no longer keep other disks",
-                loss.warning
-            )),
-            (None, true) => Some(format!(
-                "its pending install may no longer keep the disks that it kept before this change; check them with \
-                 `muster machines storage {}`",
-                machine.name
-            )),
-        }
-    }
-
-    /// A kept disk has no record if the pending install adopts it, if the machine has no inventory, or before schema 9.
-    /// So only the write that takes it out of the layout can warn of it.
-    fn may_lose_unrecorded(&self, install: &PendingInstall<'_>) -> bool {
-        let Some(choice) = &self.choice else {
-            return false;
-        };
-        if self.unrecorded.as_ref().is_some_and(Vec::is_empty) {
-            return false;
-        }
-        match self.unrecorded.as_ref().zip(install.unrecorded_disks()) {
-            Some((before, after)) => before.iter().any(|serial| !after.contains(serial)),
-            None => !install
-                .choice()
-                .is_some_and(|now| now.keeps_same_disks(choice)),
-        }
-    }
-}
-
-struct PendingInstall<'a> {
-    state: &'a State,
-    machine: &'a Machine,
-    bootenv: &'a Bootenv,
-}
-
-impl<'a> PendingInstall<'a> {
-    fn of(state: &'a State, machine: &'a Machine) -> Option<Self> {
-        let install = state
-            .active_install(machine.uuid)
-            .filter(|install| !install.is_suspended())?;
-        Some(Self {
-            state,
-            machine,
-            bootenv: state.bootenv(&install.bootenv)?,
-        })
-    }
-
-    fn param(&self, name: &str) -> Option<&'a Value> {
-        self.state.plain_param(Some(self.machine), name)
-    }
-
-    fn takes_layout(&self) -> Option<bool> {
-        self.state.takes_layout(self.machine, self.bootenv)
-    }
-
-    fn unrecorded_disks(&self) -> Option<Vec<String>> {
-        let disks = self
-            .state
-            .install_disks(self.machine, self.bootenv, |name| self.param(name))?;
-        let recorded = &self.state.lifecycle(self.machine.uuid).disks;
-        let is_recorded = |serial: &String| recorded.get(serial).is_some_and(|disk| disk.is_kept);
-        let serials = disks.kept.iter().map(|disk| disk.serial.clone());
-        Some(serials.filter(|serial| !is_recorded(serial)).collect())
-    }
-
-    fn choice(&self) -> Option<LayoutChoice> {
-        let plan = self
-            .state
-            .storage_plan(None, |name| self.param(name), None)?
-            .ok()?;
-        let selectors = plan.groups.iter().flat_map(|group| {
-            let selectors = group.selectors.iter();
-            selectors.map(|chosen| (chosen.selector.clone(), chosen.count, group.keep))
-        });
-        plan.groups
-            .iter()
-            .any(|group| group.keep)
-            .then(|| LayoutChoice {
-                takes_layout: self.takes_layout(),
-                selectors: selectors.collect(),
-            })
-    }
-
-    fn loss(&self) -> Option<KeptDiskLoss> {
-        let warning = self.state.pending_loss_of_kept_disks(self.machine)?;
-        let names = self.state.plan_params().chain(self.state.disk_params());
-        Some(KeptDiskLoss {
             warning,
-            disk_params: names.map(|name| self.param(name).cloned()).collect(),
-            takes_layout: self.takes_layout(),
-            takes_install_disk: self.bootenv.takes_install_disk,
+            disk_params: names.map(|name| install.param(name).cloned()).collect(),
+            takes_layout: install.takes_layout(),
+            takes_install_disk: install.bootenv.takes_install_disk,
         })
     }
 }

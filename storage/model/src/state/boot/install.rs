@@ -41,6 +41,12 @@ impl State {
         self.install(machine).filter(|install| install.is_active())
     }
 
+    /// The same, unless a restore has suspended it.
+    pub(in crate::state) fn runnable_install(&self, machine: Uuid) -> Option<&Install> {
+        self.active_install(machine)
+            .filter(|install| !install.is_suspended())
+    }
+
     /// Whether the machine can use the token of this attempt now.
     pub fn admits(&self, machine: Uuid, attempt: Attempt) -> bool {
         self.install(machine)

@@ -4,7 +4,6 @@
 use serde_json::Value;
 
 use crate::layout::{INSTALL_STORAGE, REMAINING_DISKS, StorageLayout};
-use crate::records::listed_serials;
 use crate::state::lifecycle::encryption::{INSTALL_UNLOCK, binds};
 use crate::state::table::State;
 use crate::{Bootenv, Feature, Machine, ObjectKind};
@@ -48,21 +47,7 @@ impl State {
                 .warnings
                 .extend(self.unconfirmed_install_disk(machine, bootenv, param)),
         }
-        let erased = self.erased_kept_disks(machine, bootenv, param);
         findings
-            .warnings
-            .extend(erased.map(|what| format!("this install {what}")));
-        findings
-    }
-
-    /// A warning if a machine's pending install erases kept disks. Its params may have changed since the request.
-    pub fn pending_loss_of_kept_disks(&self, machine: &Machine) -> Option<String> {
-        let install = self
-            .active_install(machine.uuid)
-            .filter(|install| !install.is_suspended())?;
-        let param = |name: &str| self.plain_param(Some(machine), name);
-        let what = self.erased_kept_disks(machine, self.bootenv(&install.bootenv)?, param)?;
-        Some(format!("its pending install {what}"))
     }
 
     /// Whether a bootenv follows a storage layout on this machine. None if it does not say.
@@ -150,36 +135,6 @@ impl State {
                 "`disks: {REMAINING_DISKS}` in param `{name}` needs schema 9; upgrade all nodes, and run `muster cluster finalize`"
             ));
         }
-    }
-
-    /// An adopted disk has no mark by which an installer would know it, and Talos and hooks look for none.
-    fn erased_kept_disks<'a>(
-        &'a self,
-        machine: &Machine,
-        bootenv: &Bootenv,
-        param: impl Fn(&str) -> Option<&'a Value> + Copy,
-    ) -> Option<String> {
-        let lifecycle = self.lifecycle(machine.uuid);
-        let kept = lifecycle.disks.iter().filter(|(_, disk)| disk.is_kept);
-        let mut kept = Vec::from_iter(kept.map(|(serial, _)| serial));
-        let targets = kept
-            .first()
-            .and_then(|_| self.install_disks(machine, bootenv, param));
-        if let Some(targets) = &targets {
-            kept.retain(|serial| targets.erased().any(|disk| disk.serial == **serial));
-        }
-        let named = listed_serials(kept.iter().map(|serial| serial.as_str()));
-        let verb = if targets.is_some() {
-            "would erase"
-        } else {
-            "may erase"
-        };
-        (!kept.is_empty()).then(|| {
-            format!(
-                "{verb} disk {named}, whose data a storage layout has kept; check its disks with `muster machines storage {}`",
-                machine.name
-            )
-        })
     }
 }
 

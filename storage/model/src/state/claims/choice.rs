@@ -103,7 +103,7 @@ impl State {
     }
 
     /// The machines of a claim, in the order of their names.
-    pub(super) fn machines_of_claim(&self, holder: &str, pool: &str) -> Vec<&Machine> {
+    pub fn machines_of_claim(&self, holder: &str, pool: &str) -> Vec<&Machine> {
         let held = self.held_by(holder).filter(|it| it.pool == pool);
         let mut machines = Vec::from_iter(held.filter_map(|it| self.machine_with_uuid(it.machine)));
         machines.sort_by(|one, other| one.name.cmp(&other.name));

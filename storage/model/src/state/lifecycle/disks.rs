@@ -175,7 +175,7 @@ impl State {
     }
 
     /// As [`State::install_disks`], with the params that the machine has now.
-    pub(super) fn present_install_disks<'a>(
+    pub(in crate::state) fn present_install_disks<'a>(
         &'a self,
         machine: &'a Machine,
         bootenv: &str,

@@ -134,17 +134,8 @@ impl State {
 
     /// Whether a machine has a step left in its job that destroys data.
     pub(in crate::state) fn may_still_erase(&self, run: &Run) -> bool {
-        // A retry after a clean-up begins its workflow again.
-        let first = run
-            .failure
-            .as_ref()
-            .map_or(run.step, |failure| failure.from.min(run.step));
-        self.job(run.job).is_some_and(|(job, _)| {
-            run.phase.is_open()
-                && job
-                    .steps_of(run)
-                    .any(|(step, _)| step >= first && job.destroys(step))
-        })
+        self.job(run.job)
+            .is_some_and(|(job, _)| self.steps_left(run).any(|(step, _)| job.destroys(step)))
     }
 
     /// All that waits for a person since a restore. Jobs and rules are listed until the cluster is resumed.

@@ -429,17 +429,6 @@ fn an_inventory_drops_built_in_disks_that_are_gone_but_not_external_ones() {
 }
 
 #[test]
-fn an_install_that_would_erase_a_kept_disk_is_warned_of() {
-    let mut world = lab(&json!({"install-storage": layout(true)}));
-    world.run_installer("m1", Status::Done);
-    assert_eq!(world.install_findings(), ["", ""]);
-    world.set_params(&json!({"install-disk": {"serial": "DATA"}}));
-    has(&world.install_findings()[1], "would erase disk `DATA`");
-    world.set_params(&json!({"install-layout-hook": "mine"}));
-    has(&world.install_findings()[1], "may erase disk `DATA`");
-}
-
-#[test]
 fn a_layout_that_stops_keeping_a_disk_during_a_pending_install_is_warned_of() {
     let mut world = lab(&json!({"install-storage": layout(true)}));
     let warning = |world: &World| {
@@ -451,6 +440,10 @@ fn a_layout_that_stops_keeping_a_disk_during_a_pending_install_is_warned_of() {
     assert_eq!(warning(&world), None);
     world.set_params(&json!({"install-storage": layout(false)}));
     has(warning(&world).unwrap(), "would erase disk `DATA`");
+    world.set_params(&json!({"install-disk": {"serial": "DATA"}}));
+    has(warning(&world).unwrap(), "would erase disk `DATA`");
+    world.set_params(&json!({"install-layout-hook": "mine"}));
+    has(warning(&world).unwrap(), "may erase disk `DATA`");
 }
 
 #[test]

@@ -1,0 +1,160 @@
+//! The installs that a machine will get without another request, and the kept disks that they erase.
+
+use std::borrow::Cow;
+
+use serde_json::Value;
+
+use crate::records::listed_serials;
+use crate::state::table::State;
+use crate::{Bootenv, InstallDisks, Machine, MachineClaim, RunPhase, Work};
+
+/// An install that has been requested, and has not ended.
+pub struct PendingInstall<'a> {
+    state: &'a State,
+    /// With the params that it has during this install.
+    machine: Cow<'a, Machine>,
+    /// The installer.
+    pub bootenv: &'a Bootenv,
+    stage: InstallStage,
+}
+
+/// What a pending install waits for.
+#[derive(Clone, Copy)]
+enum InstallStage {
+    /// Only for the machine.
+    Active,
+    /// For its step in the job with this number.
+    InJob(u64),
+    /// For the end of the pool's claim workflow.
+    AfterClaimWorkflow,
+}
+
+impl State {
+    /// The pending installs of a machine, in the order in which they happen.
+    pub fn pending_installs<'a>(&'a self, machine: &'a Machine) -> Vec<PendingInstall<'a>> {
+        let mut stages = Vec::new();
+        let active = self.runnable_install(machine.uuid);
+        stages.extend(active.map(|install| (&install.bootenv, InstallStage::Active)));
+        for run in self.open_runs_of(machine.uuid) {
+            for (number, step) in self.steps_left(run) {
+                let is_active = active.is_some() && number == run.step;
+                if let Work::Install(bootenv) = &step.work
+                    && !is_active
+                {
+                    stages.push((bootenv, InstallStage::InJob(run.job)));
+                }
+            }
+        }
+        let of_claim = self
+            .claim_being_prepared(machine)
+            .and_then(|claim| claim.bootenv.as_ref());
+        stages.extend(of_claim.map(|bootenv| (bootenv, InstallStage::AfterClaimWorkflow)));
+        let install = |(bootenv, stage): (&String, InstallStage)| {
+            Some(PendingInstall {
+                state: self,
+                bootenv: self.bootenv(bootenv).filter(|bootenv| bootenv.installs)?,
+                machine: self.machine_during_install(machine, stage),
+                stage,
+            })
+        };
+        stages.into_iter().filter_map(install).collect()
+    }
+
+    /// A warning if a pending install of a machine erases kept disks.
+    pub fn pending_loss_of_kept_disks(&self, machine: &Machine) -> Option<String> {
+        let installs = self.pending_installs(machine);
+        installs.iter().find_map(PendingInstall::loss_of_kept_disks)
+    }
+
+    /// The claim of a machine whose claim workflow can still end in a handover.
+    fn claim_being_prepared(&self, machine: &Machine) -> Option<&MachineClaim> {
+        let pooled = self.pooled(machine.uuid)?;
+        let run = self.run_of(pooled.handover.and(pooled.job)?, machine.uuid)?;
+        self.claim_of(machine.uuid)
+            .filter(|_| run.phase.is_open() || run.phase == RunPhase::Done)
+    }
+
+    /// A machine can lack the params of its claim now, and have them in a later install: see [`State::claim_with_params`].
+    fn machine_during_install<'a>(
+        &self,
+        machine: &'a Machine,
+        stage: InstallStage,
+    ) -> Cow<'a, Machine> {
+        let is_in_claim_workflow = || self.claim_being_prepared(machine).is_some();
+        let claim = match stage {
+            InstallStage::Active => None,
+            InstallStage::InJob(_) if is_in_claim_workflow() => None,
+            InstallStage::InJob(_) | InstallStage::AfterClaimWorkflow => {
+                self.claim_of(machine.uuid)
+            }
+        };
+        let mut machine = Cow::Borrowed(machine);
+        if let Some(claim) = claim.filter(|_| self.claim_with_params(&machine).is_none()) {
+            machine.to_mut().params.extend(claim.params.clone());
+        }
+        machine
+    }
+}
+
+impl PendingInstall<'_> {
+    /// The value that a param has during this install, unless it is secure.
+    pub fn param(&self, name: &str) -> Option<&Value> {
+        self.state.plain_param(Some(&self.machine), name)
+    }
+
+    /// Whether it follows a storage layout. None if its bootenv does not say.
+    pub fn takes_layout(&self) -> Option<bool> {
+        self.state.takes_layout(&self.machine, self.bootenv)
+    }
+
+    /// The disks that it takes. None if only the installer can tell, or if it would stop.
+    fn disks(&self) -> Option<InstallDisks<'_>> {
+        self.state
+            .present_install_disks(&self.machine, &self.bootenv.name)
+    }
+
+    /// The serials of the disks that an earlier install has kept.
+    fn recorded_kept_disks(&self) -> Vec<String> {
+        let lifecycle = self.state.lifecycle(self.machine.uuid);
+        let kept = lifecycle.disks.iter().filter(|(_, disk)| disk.is_kept);
+        kept.map(|(serial, _)| serial.clone()).collect()
+    }
+
+    /// The serials of the disks that it keeps and no earlier install has kept, if Muster can tell them.
+    pub fn newly_kept_disks(&self) -> Option<Vec<String>> {
+        let recorded = self.recorded_kept_disks();
+        let serials = self.disks()?.kept.into_iter().map(|disk| &disk.serial);
+        let unrecorded = serials.filter(|serial| !recorded.contains(serial));
+        Some(unrecorded.cloned().collect())
+    }
+
+    /// A warning if it erases disks that an earlier install has kept. An adopted disk has no mark by which an installer
+    /// would know it, and Talos and hooks look for none.
+    pub fn loss_of_kept_disks(&self) -> Option<String> {
+        let mut lost = self.recorded_kept_disks();
+        lost.first()?;
+        let mut verb = "may erase";
+        if let Some(disks) = self.disks() {
+            lost.retain(|serial| disks.erased().any(|disk| disk.serial == *serial));
+            verb = "would erase";
+        }
+        lost.first()?;
+        Some(self.warning(&format!(
+            "{verb} disk {}, whose data a storage layout has kept",
+            listed_serials(lost.iter().map(String::as_str))
+        )))
+    }
+
+    /// A sentence that says of this install what it does to disks, and where to check that.
+    pub fn warning(&self, effect: &str) -> String {
+        let stage = match self.stage {
+            InstallStage::Active => String::new(),
+            InstallStage::InJob(job) => format!(" in job {job}"),
+            InstallStage::AfterClaimWorkflow => " after the claim workflow".to_owned(),
+        };
+        format!(
+            "its pending install{stage} {effect}; check its disks with `muster machines storage {}`",
+            self.machine.name
+        )
+    }
+}
