@@ -219,7 +219,7 @@ impl Work<'_> {
         // A request can name a machine by its MAC, and the first try may have deleted the object.
         let item = lookup::item(self.caller.rights(), self.app, self.resource, key);
         let key = item.map_or_else(|| key.to_owned(), |item| item.key());
-        let warnings = kept_disks::repeated_warnings(self.app, self.caller, vec![(kind, key)]);
+        let warnings = kept_disks::present_warnings(self.app, self.caller, vec![(kind, key)]);
         Decision::Repeated(warnings.await)
     }
 

@@ -1,6 +1,9 @@
 //! Requests that are sent again.
 
 use crate::common::Api;
+use crate::common::rack::mac;
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
 use serde_json::json;
 
 const T: &str = "/api/v1/templates/t";
@@ -106,4 +109,17 @@ async fn what_was_created_is_answered_so_when_it_is_gone_again() {
         assert_eq!(again["uuid"], json!(null));
         api.get(&one).await.problem(404);
     }
+}
+
+#[tokio::test]
+async fn a_repeated_import_does_not_undo_a_later_change() {
+    let api = Api::new().await;
+    let sheet = format!("name,mac,label:rack\nm1,{},a\nm2,{},a\n", mac(1), mac(2));
+    let body = json!({"file": STANDARD.encode(sheet)});
+    let import = || api.by(KEY, "POST /import/machines", body.clone());
+    import().await.expect(200);
+    assert_eq!(api.names("labels.rack=a").await, "m1 m2");
+    api.change("m2", json!({"labels": {"rack": "b"}})).await;
+    import().await.expect(200);
+    assert_eq!(api.names("labels.rack=a").await, "m1");
 }

@@ -89,3 +89,27 @@ async fn the_retry_of_an_interrupted_import_writes_the_rest() {
     import().await.expect(200);
     assert_eq!(machines(&api), COUNT);
 }
+
+/// The old address is deleted in the first part, and the new one is written in the second.
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
+async fn a_row_of_an_import_can_have_writes_in_two_parts() {
+    const ROWS: usize = Command::MANY_MAX / 4 + 1;
+    let api = Api::new().await;
+    let subnet = json!([{"kind": "subnet", "name": "lab", "cidr": "10.9.0.0/16"}]);
+    api.apply(&subnet).await.expect(200);
+    let row = |number: usize, address: &str| format!("m{number},{},{address}\n", mac(number));
+    let address = |number: usize| format!("10.9.{}.{}", number / 200, number % 200 + 1);
+    let others = String::from_iter((1..ROWS).map(|number| row(number, &address(number))));
+    for last in ["10.9.99.1", "10.9.99.2"] {
+        let sheet = format!("name,mac,ip\n{others}{}", row(ROWS, last));
+        let body = json!({"file": STANDARD.encode(sheet)});
+        let key = format!("idempotency-key: {last}");
+        api.by(&key, "POST /import/machines", body)
+            .await
+            .expect(200);
+        api.get(&format!("/api/v1/reservations/{last}"))
+            .await
+            .expect(200);
+    }
+}

@@ -25,9 +25,15 @@ pub fn storage(
     now: Timestamp,
 ) -> MachineStorage {
     let hardware = state.hardware(machine.uuid);
-    let bootenv = state
+    let last_bootenv = state
         .install(machine.uuid)
         .map_or(&machine.bootenv, |install| &install.bootenv);
+    let pending = state.pending_installs(machine);
+    let (machine, bootenv) = match pending.first() {
+        Some(install) => (&*install.machine, install.bootenv),
+        None => (machine, last_bootenv.as_str()),
+    };
+    let is_pending = !pending.is_empty() || state.active_install(machine.uuid).is_some();
     let param = |name: &str| state.plain_param(Some(machine), name);
     let mut shown = MachineStorage {
         machine: machine.name.clone(),
@@ -40,7 +46,7 @@ pub fn storage(
         == Some(false);
     let plan = state.storage_plan(Some(machine), param, medium);
     match plan.map(|plan| plan.and_then(StoragePlan::within_limits)) {
-        Some(Ok(_)) if ignores_layout && state.active_install(machine.uuid).is_some() => {
+        Some(Ok(_)) if ignores_layout && is_pending => {
             shown
                 .problems
                 .push(format!("bootenv `{bootenv}` takes no storage layout"));
@@ -63,7 +69,6 @@ pub fn storage(
         None => {
             shown.notes.push(NO_LAYOUT.to_owned());
             if let Some(hardware) = hardware {
-                let param = |name: &str| state.plain_param(Some(machine), name);
                 let choice = state.disks_without_layout(param, hardware);
                 add_choice(&mut shown, hardware, choice);
             }

@@ -82,6 +82,8 @@ async fn import(
     let report = trial::before_write(&app, rights, &objects, &[], force).await?;
     let hurts = caller.hurts(&app, &objects, &[]).await;
     write_steps(&app, &caller, &steps).await?;
+    let lost_disks = kept_disks::present_warnings(&app, &caller, unchanged_machines(&steps)).await;
+    caller.use_warnings.add(lost_disks);
     let items = steps.into_iter().map(|step| step.item).collect();
     let warnings = match &caller.dry_run {
         Some(dry_run) => dry_run.result(rights, &objects).0,
@@ -110,29 +112,35 @@ async fn import(
     }))
 }
 
-/// Writes the steps in parts. The idempotency key of a part is its first row with a write: a retry has nothing to write
-/// for the parts that were applied, so with numbered parts, the remaining ones would count as applied.
+/// Writes the steps in parts. Only the last part has an idempotency key, so the key stands for the whole import. The
+/// retry of an interrupted import writes what is still missing, and its parts are not those of the first try.
 async fn write_steps(app: &App, caller: &Caller, steps: &[Step]) -> Result<(), Problem> {
-    let of_row = |step: &Step| caller.for_object(&format!("row {}", step.item.row));
-    if steps.iter().any(|step| of_row(step).repeats(app)) {
-        let kind = ObjectKind::Machine;
-        let machines = steps
-            .iter()
-            .filter(|step| step.commands.is_empty() && step.item.kind == kind.singular())
-            .map(|step| (kind, step.item.key.clone()));
-        let warnings = kept_disks::repeated_warnings(app, caller, machines.collect()).await;
-        caller.use_warnings.add(warnings);
+    let commands_of = |part: &[Step]| {
+        let commands = Vec::from_iter(part.iter().flat_map(|step| step.commands.clone()));
+        (!commands.is_empty()).then_some(Command::Many(commands))
+    };
+    let parts = steps.chunks(Command::MANY_MAX / 2).filter_map(commands_of);
+    let mut parts = parts.peekable();
+    let of_last = caller.for_object("last part");
+    while let Some(part) = parts.next() {
+        if parts.peek().is_none() {
+            write(app, of_last.clone(), None, part).await?;
+        } else if !of_last.repeats(app) {
+            write(app, caller.clone().without_key(), None, part).await?;
+        }
     }
-    for part in steps.chunks(Command::MANY_MAX / 2) {
-        let Some(first) = part.iter().find(|step| !step.commands.is_empty()) else {
-            continue;
-        };
-        let commands = part.iter().flat_map(|step| step.commands.clone()).collect();
-        let of_part = of_row(first);
-        write(app, of_part.clone(), None, Command::Many(commands)).await?;
-        caller.use_warnings.add(of_part.use_warnings.take());
-    }
+    caller.use_warnings.add(of_last.use_warnings.take());
     Ok(())
+}
+
+/// The machines of the sheet that are as it wants them, perhaps since a first try whose answer was lost.
+fn unchanged_machines(steps: &[Step]) -> Vec<(ObjectKind, String)> {
+    let kind = ObjectKind::Machine;
+    let items = steps.iter().map(|step| &step.item);
+    items
+        .filter(|item| item.result == RowResult::Unchanged && item.kind == kind.singular())
+        .map(|item| (kind, item.key.clone()))
+        .collect()
 }
 
 /// What a sheet would write.

@@ -43,8 +43,9 @@ impl KeptDiskCheck {
         if scope.is_empty() {
             return Self::default();
         }
-        // The first try has already caused its losses, and the client may not have got that answer.
-        let reports_old_losses = scope.requests_installs() || caller.repeats(app);
+        // A rebuild can replace an install by one with the same loss. And the first try of a repeated request has already
+        // caused its losses, but the client may not have got that answer.
+        let reports_old_losses = scope.has_claim() || caller.repeats(app);
         Self::of(app, caller, scope, reports_old_losses).await
     }
 
@@ -69,7 +70,7 @@ impl KeptDiskCheck {
     /// The warnings after the command was applied.
     pub async fn warnings(&self, app: &App, caller: &Caller, rights: &Rights) -> Vec<String> {
         let mut machines = BTreeSet::from_iter(self.plans.keys().copied());
-        if self.scope.requests_installs() {
+        if self.scope.may_request_installs() {
             machines.extend(caller.read_written(app, |state| self.scope.requested_machines(state)));
         }
         let (machines, unplanned) = (Vec::from_iter(machines), KeptDiskPlans::default());
@@ -93,8 +94,8 @@ impl KeptDiskCheck {
     }
 }
 
-/// The warnings for a repeated request that has written these objects at its first try, and does not write them again.
-pub async fn repeated_warnings(
+/// The warnings about the installs that depend on these objects, for a request that has no need to write them again.
+pub async fn present_warnings(
     app: &App,
     caller: &Caller,
     objects: Vec<(ObjectKind, String)>,

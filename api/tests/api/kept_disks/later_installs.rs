@@ -78,6 +78,20 @@ async fn a_disk_that_a_waiting_install_would_adopt_is_warned_of() {
     }
 }
 
+#[tokio::test]
+async fn a_bootenv_that_is_replaced_while_a_job_waits_is_warned_of() {
+    let api = installed(1, &site_with_workflow()).await;
+    api.post("/api/v1/jobs", &order(1)).await.expect(200);
+    for path in ["/api/v1/workflows/redo", "/api/v1/bootenvs/deb"] {
+        api.delete(path).await.expect(204);
+    }
+    let other =
+        json!({"name": "deb", "kernel": "vmlinuz", "installs": true, "takes_layout": false});
+    for told in warnings(&api, "POST /bootenvs", &other).await {
+        assert_only(&told, &LOSS_IN_JOB.replace("would", "may"), "the bootenv");
+    }
+}
+
 /// The bootenvs of a job are tried only for its first 50 machines, and `m9` is the last by name.
 #[tokio::test]
 async fn the_request_of_a_large_job_is_warned_of_for_its_last_machine() {
@@ -139,9 +153,12 @@ async fn a_claim_whose_workflow_was_cancelled_gets_no_warning() {
 #[tokio::test]
 async fn a_claim_and_its_rebuild_are_warned_of_with_the_layout_of_the_claim() {
     let erasing_claim = claim(&json!({"install-storage": erasing()}));
-    for told in warnings(&pooled(Some("ask")).await, "POST /claims", &erasing_claim).await {
+    let api = pooled(Some("ask")).await;
+    for told in warnings(&api, "POST /claims", &erasing_claim).await {
         assert_only(&told, LOSS_AFTER_CLAIM, "the claim with a workflow");
     }
+    let plan = api.get("/api/v1/machines/m1/storage").await.expect(200);
+    assert!(!plan.text.contains("\"keep\""), "{}", plan.text);
     let api = pooled(None).await;
     for (request, body) in [
         ("POST /claims", erasing_claim),

@@ -139,7 +139,7 @@ impl KeptDiskLoss {
             warning,
             disk_params: names.map(|name| install.param(name).cloned()).collect(),
             takes_layout: install.takes_layout(),
-            takes_install_disk: install.bootenv.takes_install_disk,
+            takes_install_disk: install.takes_install_disk(),
         })
     }
 }

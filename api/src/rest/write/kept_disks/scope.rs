@@ -69,11 +69,15 @@ impl InstallScope {
         self.machines.is_empty()
             && self.profiles.is_empty()
             && !self.has_site_wide
-            && !self.requests_installs()
+            && !self.may_request_installs()
     }
 
-    pub fn requests_installs(&self) -> bool {
-        !self.requested.is_empty() || self.claim.is_some()
+    pub fn may_request_installs(&self) -> bool {
+        !self.requested.is_empty() || self.has_claim()
+    }
+
+    pub fn has_claim(&self) -> bool {
+        self.claim.is_some()
     }
 
     /// The machines that can get a new install. A claim has chosen its machines only when it is applied.

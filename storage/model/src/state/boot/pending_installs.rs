@@ -6,15 +6,15 @@ use serde_json::Value;
 
 use crate::records::listed_serials;
 use crate::state::table::State;
-use crate::{Bootenv, InstallDisks, Machine, MachineClaim, RunPhase, Work};
+use crate::{InstallDisks, Machine, MachineClaim, RunPhase, Work};
 
 /// An install that has been requested, and has not ended.
 pub struct PendingInstall<'a> {
     state: &'a State,
     /// With the params that it has during this install.
-    machine: Cow<'a, Machine>,
-    /// The installer.
-    pub bootenv: &'a Bootenv,
+    pub machine: Cow<'a, Machine>,
+    /// The name of its bootenv. While it waits in a job, that can be deleted, and come back as another one.
+    pub bootenv: &'a str,
     stage: InstallStage,
 }
 
@@ -47,17 +47,16 @@ impl State {
         }
         let of_claim = self
             .claim_being_prepared(machine)
-            .and_then(|claim| claim.bootenv.as_ref());
+            .and_then(|claim| claim.bootenv.as_ref())
+            .filter(|bootenv| !self.is_diskless(bootenv));
         stages.extend(of_claim.map(|bootenv| (bootenv, InstallStage::AfterClaimWorkflow)));
-        let install = |(bootenv, stage): (&String, InstallStage)| {
-            Some(PendingInstall {
-                state: self,
-                bootenv: self.bootenv(bootenv).filter(|bootenv| bootenv.installs)?,
-                machine: self.machine_during_install(machine, stage),
-                stage,
-            })
+        let install = |(bootenv, stage): (&'a String, InstallStage)| PendingInstall {
+            state: self,
+            machine: self.machine_during_install(machine, stage),
+            bootenv,
+            stage,
         };
-        stages.into_iter().filter_map(install).collect()
+        stages.into_iter().map(install).collect()
     }
 
     /// A warning if a pending install of a machine erases kept disks.
@@ -104,13 +103,19 @@ impl PendingInstall<'_> {
 
     /// Whether it follows a storage layout. None if its bootenv does not say.
     pub fn takes_layout(&self) -> Option<bool> {
-        self.state.takes_layout(&self.machine, self.bootenv)
+        self.state
+            .takes_layout(&self.machine, self.state.bootenv(self.bootenv)?)
+    }
+
+    /// Whether it follows the param `install-disk`. None if its bootenv does not say.
+    pub fn takes_install_disk(&self) -> Option<bool> {
+        self.state.bootenv(self.bootenv)?.takes_install_disk
     }
 
     /// The disks that it takes. None if only the installer can tell, or if it would stop.
     fn disks(&self) -> Option<InstallDisks<'_>> {
         self.state
-            .present_install_disks(&self.machine, &self.bootenv.name)
+            .present_install_disks(&self.machine, self.bootenv)
     }
 
     /// The serials of the disks that an earlier install has kept.
