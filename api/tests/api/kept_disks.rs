@@ -318,6 +318,7 @@ async fn a_repeated_request_is_warned_of_again() {
             "PATCH /params/install-storage",
             json!({"default": erasing()}),
         ),
+        ("POST /sets/disks/apply", json!([param(&erasing())])),
         ("POST /bulk/machines/patch", bulk("m1")),
         ("POST /bulk/machines/patch", bulk(&mac(1))),
         (

@@ -29,7 +29,11 @@ pub fn storage(
         .install(machine.uuid)
         .map_or(&machine.bootenv, |install| &install.bootenv);
     let pending = state.pending_installs(machine);
-    let (machine, bootenv) = match pending.first() {
+    // The warning about a kept disk sends people here, and a job can have several installs.
+    let losing = pending
+        .iter()
+        .find(|install| install.loss_of_kept_disks().is_some());
+    let (machine, bootenv) = match losing.or(pending.first()) {
         Some(install) => (&*install.machine, install.bootenv),
         None => (machine, last_bootenv.as_str()),
     };

@@ -289,6 +289,7 @@ pub fn warnings(rights: &Rights, state: &State, plan: &Plan, doubts: Doubts) -> 
     let mut all = steps_left_out(plan);
     all.extend(unused_params(state, plan));
     all.extend(installs_with_claim(state, plan));
+    all.extend(ignored_disk_params(state, &plan.job));
     all.extend(waits_for_passphrase(state, plan));
     all.extend(super::claim_params::warnings(rights, state, plan));
     all.extend(super::tokens::warnings(state, &plan.job));
@@ -316,6 +317,27 @@ fn installs_with_claim(state: &State, Plan { job, runs, .. }: &Plan) -> Option<S
     Some(format!(
         "claimed machines are installed with their holders' keys, user data and params; see `muster machines params {name}`"
     ))
+}
+
+/// An installer gets only the params of its machine, so it would erase other disks than the user has chosen.
+fn ignored_disk_params(state: &State, job: &Job) -> Vec<String> {
+    let is_ignored = |name: &&str| {
+        job.steps.iter().any(|step| {
+            matches!(step.work, Work::Install(_))
+                && (job.params.contains_key(*name) || step.params.contains_key(*name))
+        })
+    };
+    let warning = |name| {
+        format!(
+            "an `install` step does not get the params of its job, so `{name}` has no effect on the disks that it \
+             erases; set it on the machines with `muster params set`"
+        )
+    };
+    state
+        .disk_params()
+        .filter(is_ignored)
+        .map(warning)
+        .collect()
 }
 
 fn steps_left_out(Plan { job, runs, .. }: &Plan) -> Vec<String> {

@@ -73,6 +73,8 @@ impl KeptDiskCheck {
         if self.scope.may_request_installs() {
             machines.extend(caller.read_written(app, |state| self.scope.requested_machines(state)));
         }
+        let of_holder = self.rights_after_claim(app, caller);
+        let rights = of_holder.as_ref().unwrap_or(rights);
         let (machines, unplanned) = (Vec::from_iter(machines), KeptDiskPlans::default());
         // None stands for a machine whose disks the user may not read.
         let texts = read_machines(app, caller, &machines, |state, machine| {
@@ -91,6 +93,12 @@ impl KeptDiskCheck {
         );
         warnings.extend(has_hidden.then(|| HIDDEN_MACHINES.to_owned()));
         warnings
+    }
+
+    /// A claim lets its holder read the machines that it has got.
+    fn rights_after_claim(&self, app: &App, caller: &Caller) -> Option<Rights> {
+        let now = self.scope.has_claim().then(|| app.cluster.now())?;
+        caller.read_written(app, |state| caller.access.rights_now(state, now).ok())
     }
 }
 

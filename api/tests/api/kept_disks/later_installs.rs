@@ -3,7 +3,7 @@
 use muster_storage::model::Status;
 use serde_json::{Value, json};
 
-use super::{LOSS, assert_only, erasing, installed, param, warnings};
+use super::{LOSS, assert_only, erasing, installed, param, warnings, warnings_in};
 use crate::common::Api;
 use crate::common::rack::machine;
 use crate::install_guards::layout;
@@ -103,6 +103,29 @@ async fn the_request_of_a_large_job_is_warned_of_for_its_last_machine() {
     }
 }
 
+#[tokio::test]
+async fn a_layout_among_the_params_of_a_job_is_said_to_have_no_effect() {
+    let api = installed(1, &site_with_workflow()).await;
+    let mut order = order(1);
+    order["params"] = json!({"install-storage": layout()});
+    let job = api.post("/api/v1/jobs", &order).await.expect(200).json();
+    let told = job["warnings"].to_string();
+    assert!(told.contains("`install-storage` has no effect"), "{told}");
+}
+
+#[tokio::test]
+async fn the_plan_of_a_machine_is_that_of_the_install_that_was_warned_of() {
+    let other = json!({"kind": "bootenv", "name": "other", "kernel": "vmlinuz", "installs": true});
+    let steps = json!([{"install": "deb"}, {"install": "other"}]);
+    let objects = json!([param(&layout()), other, workflow("redo", &steps)]);
+    let api = installed(1, &objects).await;
+    for told in warnings(&api, "POST /jobs", &order(1)).await {
+        assert_only(&told, &LOSS_IN_JOB.replace("would", "may"), "the job");
+    }
+    let plan = api.get("/api/v1/machines/m1/storage").await.expect(200);
+    assert!(plan.text.contains("`other` does not say"), "{}", plan.text);
+}
+
 /// `m1` is free in the pool `ci`, which hands on its kept disk.
 async fn pooled(claim_workflow: Option<&str>) -> Api {
     let ask = workflow("ask", &json!([{"approve": "Ready?"}]));
@@ -168,4 +191,17 @@ async fn a_claim_and_its_rebuild_are_warned_of_with_the_layout_of_the_claim() {
             assert_only(&told, LOSS, request);
         }
     }
+}
+
+#[tokio::test]
+async fn a_tenant_is_told_which_disk_its_own_claim_erases() {
+    let api = pooled(None).await;
+    let rules = json!([
+        {"verbs": ["claim"], "kinds": ["pools"]},
+        {"verbs": ["use"], "kinds": ["bootenvs"]},
+    ]);
+    let tenant = api.robot("ana", rules).await;
+    let order = claim(&json!({"install-storage": erasing()}));
+    let answer = api.by(&tenant, "POST /claims", order).await;
+    assert_only(&warnings_in(&answer), LOSS, "the claim");
 }
