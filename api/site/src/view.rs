@@ -27,7 +27,7 @@ pub use lifecycle::{
 pub use nodes::{node_status, nodes, rooms};
 pub use placed::{placed, placement};
 pub use status_flag::{FLAG_SOURCES, status_flag};
-pub use storage::storage;
+pub use storage::{planned_install, storage};
 
 use std::sync::Arc;
 

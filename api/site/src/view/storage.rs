@@ -4,6 +4,7 @@ use muster_storage::model::layout::{
     GroupDisks, GroupPlan, PartitionPlan, PlannedSize, StoragePlan,
 };
 use muster_storage::model::{Disk, DiskChoice, Hardware, Inventory, Machine};
+use muster_storage::state::PendingInstall;
 use muster_storage::{State, Timestamp};
 use muster_types::storage::{DiskAction, MachineStorage, StorageDevice};
 
@@ -17,10 +18,20 @@ const ONLY_INSTALLER_KNOWS: &str = "Only the installer can tell which disks it t
 /// A selector is shown for each of its disks.
 const SELECTOR_CHARS_MAX: usize = 200;
 
-/// What the next install does with the disks of a machine.
+/// The pending install whose plan is shown. A job can have several, and the warning about a kept disk sends people here.
+pub fn planned_install<'a>(state: &'a State, machine: &'a Machine) -> Option<PendingInstall<'a>> {
+    let pending = state.pending_installs(machine);
+    let losing = pending
+        .iter()
+        .position(|install| install.loss_of_kept_disks().is_some());
+    pending.into_iter().nth(losing.unwrap_or(0))
+}
+
+/// What the next install does with the disks of a machine. `pending_bootenv` is that of its [`planned_install`].
 pub fn storage(
     state: &State,
     machine: &Machine,
+    pending_bootenv: Option<&str>,
     has_passphrase: bool,
     now: Timestamp,
 ) -> MachineStorage {
@@ -28,16 +39,8 @@ pub fn storage(
     let last_bootenv = state
         .install(machine.uuid)
         .map_or(&machine.bootenv, |install| &install.bootenv);
-    let pending = state.pending_installs(machine);
-    // The warning about a kept disk sends people here, and a job can have several installs.
-    let losing = pending
-        .iter()
-        .find(|install| install.loss_of_kept_disks().is_some());
-    let (machine, bootenv) = match losing.or(pending.first()) {
-        Some(install) => (&*install.machine, install.bootenv),
-        None => (machine, last_bootenv.as_str()),
-    };
-    let is_pending = !pending.is_empty() || state.active_install(machine.uuid).is_some();
+    let bootenv = pending_bootenv.unwrap_or(last_bootenv);
+    let is_pending = pending_bootenv.is_some() || state.active_install(machine.uuid).is_some();
     let param = |name: &str| state.plain_param(Some(machine), name);
     let mut shown = MachineStorage {
         machine: machine.name.clone(),

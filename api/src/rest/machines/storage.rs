@@ -7,8 +7,7 @@ use muster_render::template;
 use muster_site::cluster_error::OrProblem as _;
 use muster_site::view;
 use muster_storage::access::{Target, Verb};
-use muster_storage::model::Machine;
-use muster_storage::state::Kept;
+use muster_storage::state::{Kept, ParamValue};
 use muster_types::storage::{self as api, MachineStorage};
 use muster_types::{Code, Problem, fields};
 
@@ -31,31 +30,33 @@ async fn storage(
     app.cluster.read(|state| {
         let machine = lookup::machine(rights, state, &key)?;
         rights.require(Verb::Read, &Target::machine(machine).field(fields::HARDWARE))?;
+        // The install may have params that the machine lacks now, and these need the permission too.
+        let install = view::planned_install(state, machine);
+        let (machine, params) = match &install {
+            Some(install) => (&*install.machine, install.params()),
+            None => (machine, state.params(Some(machine))),
+        };
         if !template::reads_storage_plan(rights, state, machine) {
             return Err(Problem::new(
                 Code::Forbidden,
                 "you may not read all params that choose this machine's disks; ask for `read` on them and on its profiles",
             ));
         }
-        Ok(Json(view::storage(state, machine, has_passphrase(state, &keyring, machine), app.cluster.now())))
+        let name = state.install_param("install-passphrase");
+        let has_passphrase = params.get(name).is_some_and(|found| is_passphrase(&keyring, name, found));
+        let bootenv = install.as_ref().map(|install| install.bootenv);
+        Ok(Json(view::storage(state, machine, bootenv, has_passphrase, app.cluster.now())))
     })
 }
 
 /// An empty passphrase turns off that of a profile.
-fn has_passphrase(state: &muster_storage::State, keyring: &Keyring, machine: &Machine) -> bool {
-    let name = state.install_param("install-passphrase");
-    state
-        .params(Some(machine))
-        .get(name)
-        .is_some_and(|found| match found.value {
-            Kept::Plain(value) => value != "",
-            Kept::Sealed(sealed) => {
-                let opened = keyring.open_sealed(
-                    muster_raft::Purpose::Params,
-                    sealed,
-                    &found.from.place(name),
-                );
-                !opened.is_ok_and(|json| json == br#""""#)
-            }
-        })
+fn is_passphrase(keyring: &Keyring, name: &str, found: &ParamValue<'_>) -> bool {
+    match found.value {
+        Kept::Plain(value) => value != "",
+        Kept::Sealed(sealed) => {
+            let place = found.from.place(name);
+            let opened = keyring.open_sealed(muster_raft::Purpose::Params, sealed, &place);
+            !opened.is_ok_and(|json| json == br#""""#)
+        }
+    }
 }

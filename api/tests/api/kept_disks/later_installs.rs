@@ -205,3 +205,31 @@ async fn a_tenant_is_told_which_disk_its_own_claim_erases() {
     let answer = api.by(&tenant, "POST /claims", order).await;
     assert_only(&warnings_in(&answer), LOSS, "the claim");
 }
+
+#[tokio::test]
+async fn the_plan_of_a_claim_that_is_prepared_has_its_passphrase_and_needs_the_permission_for_its_layout()
+ {
+    const PLAN: &str = "GET /machines/m1/storage";
+    let api = pooled(Some("ask")).await;
+    let passphrase = json!([{"kind": "param", "name": "install-passphrase", "secure": true}]);
+    api.apply(&passphrase).await.expect(200);
+    let rules = json!([
+        {"verbs": ["read"], "kinds": ["machines"], "fields": ["hardware"]},
+        {"verbs": ["read"], "kinds": ["params"]},
+    ]);
+    let reader = api.robot("hardware", rules).await;
+    api.patch("/api/v1/params/install-storage", &json!({"default": null}))
+        .await
+        .expect(200);
+    api.by(&reader, PLAN, Value::Null).await.expect(200);
+
+    let mut encrypted = layout();
+    encrypted[0]["encrypt"] = true.into();
+    let params = json!({"install-storage": encrypted, "install-passphrase": "long enough"});
+    api.post("/api/v1/claims", &claim(&params))
+        .await
+        .expect(200);
+    api.by(&reader, PLAN, Value::Null).await.expect(403);
+    let plan = api.get("/api/v1/machines/m1/storage").await.expect(200);
+    assert!(plan.text.contains("root_crypt"), "{}", plan.text);
+}

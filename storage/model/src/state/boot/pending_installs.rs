@@ -1,18 +1,22 @@
 //! The installs that a machine will get without another request, and the kept disks that they erase.
 
 use std::borrow::Cow;
+use std::collections::BTreeMap;
 
 use serde_json::Value;
 
 use crate::records::listed_serials;
+use crate::state::objects::params::{ParamValue, values_of_claim};
 use crate::state::table::State;
 use crate::{InstallDisks, Machine, MachineClaim, RunPhase, Work};
 
 /// An install that has been requested, and has not ended.
 pub struct PendingInstall<'a> {
     state: &'a State,
-    /// With the params that it has during this install.
+    /// With the plain params that it has during this install.
     pub machine: Cow<'a, Machine>,
+    /// The claim whose params the machine lacks now, and has during this install.
+    later_claim: Option<&'a MachineClaim>,
     /// The name of its bootenv. While it waits in a job, that can be deleted, and come back as another one.
     pub bootenv: &'a str,
     stage: InstallStage,
@@ -50,11 +54,19 @@ impl State {
             .and_then(|claim| claim.bootenv.as_ref())
             .filter(|bootenv| !self.is_diskless(bootenv));
         stages.extend(of_claim.map(|bootenv| (bootenv, InstallStage::AfterClaimWorkflow)));
-        let install = |(bootenv, stage): (&'a String, InstallStage)| PendingInstall {
-            state: self,
-            machine: self.machine_during_install(machine, stage),
-            bootenv,
-            stage,
+        let install = |(bootenv, stage): (&'a String, InstallStage)| {
+            let later_claim = self.later_claim(machine, stage);
+            let mut machine = Cow::Borrowed(machine);
+            if let Some(claim) = later_claim {
+                machine.to_mut().params.extend(claim.params.clone());
+            }
+            PendingInstall {
+                state: self,
+                machine,
+                later_claim,
+                bootenv,
+                stage,
+            }
         };
         stages.into_iter().map(install).collect()
     }
@@ -74,11 +86,7 @@ impl State {
     }
 
     /// A machine can lack the params of its claim now, and have them in a later install: see [`State::claim_with_params`].
-    fn machine_during_install<'a>(
-        &self,
-        machine: &'a Machine,
-        stage: InstallStage,
-    ) -> Cow<'a, Machine> {
+    fn later_claim(&self, machine: &Machine, stage: InstallStage) -> Option<&MachineClaim> {
         let is_in_claim_workflow = || self.claim_being_prepared(machine).is_some();
         let claim = match stage {
             InstallStage::Active => None,
@@ -87,15 +95,18 @@ impl State {
                 self.claim_of(machine.uuid)
             }
         };
-        let mut machine = Cow::Borrowed(machine);
-        if let Some(claim) = claim.filter(|_| self.claim_with_params(&machine).is_none()) {
-            machine.to_mut().params.extend(claim.params.clone());
-        }
-        machine
+        claim.filter(|_| self.claim_with_params(machine).is_none())
     }
 }
 
 impl PendingInstall<'_> {
+    /// All params of the machine during this install.
+    pub fn params(&self) -> BTreeMap<&str, ParamValue<'_>> {
+        let mut params = self.state.params(Some(&self.machine));
+        params.extend(self.later_claim.into_iter().flat_map(values_of_claim));
+        params
+    }
+
     /// The value that a param has during this install, unless it is secure.
     pub fn param(&self, name: &str) -> Option<&Value> {
         self.state.plain_param(Some(&self.machine), name)

@@ -87,6 +87,13 @@ pub struct ParamValue<'a> {
     pub from: Owner<'a>,
 }
 
+/// The plain and the secure params of a claim.
+pub(in crate::state) fn values_of_claim(
+    claim: &MachineClaim,
+) -> impl Iterator<Item = (&str, ParamValue<'_>)> {
+    values(Owner::of_claim(&claim.holder), &claim.params, &claim.sealed)
+}
+
 impl State {
     /// All params of a machine, or of an unknown one. The first of these that has a value decides: its claim, the
     /// machine, its profiles in order, the profile `global`, the default of the param.
@@ -102,9 +109,7 @@ impl State {
         machine: Option<&Machine>,
     ) -> impl Iterator<Item = (&'a str, ParamValue<'a>)> + use<'a> {
         let claim = machine.and_then(|machine| self.claim_with_params(machine));
-        claim
-            .into_iter()
-            .flat_map(|claim| values(Owner::of_claim(&claim.holder), &claim.params, &claim.sealed))
+        claim.into_iter().flat_map(values_of_claim)
     }
 
     /// The claim whose params a machine has now. It has none while a `boot` step of another user's job has chosen its
