@@ -257,7 +257,7 @@ lint: rocksdb lint-console lint-shell
 		deploy/content/*/templates/*.py
 	cargo fmt --all --check
 	deploy/build/light-client.sh
-	@! git grep --untracked -lE '#\[(tokio::)?test' -- storage/model/src raft/src api/src api/types/src node/cli/src \
+	@! git grep --untracked -lE '#\[(tokio::)?test' -- storage/model/src storage/model/agent-protocol/src raft/src api/src api/types/src node/cli/src \
 		':(glob)raft/tests/*.rs' || \
 		{ echo "lint: nothing compiles the tests in these files; move them into a test program" >&2; exit 1; }
 	cargo clippy $(workspace) --all-targets -- -D warnings

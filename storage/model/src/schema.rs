@@ -5,7 +5,7 @@
 //! other way, its old form is kept here in a module `v1`, `v2` …, with a conversion to the new one. `tests/golden` has
 //! samples of each released schema. A released schema and its samples never change.
 //!
-//! `schema/names/` lists the stored names that each schema added, and [`Feature`](crate::Feature) its changed rules.
+//! `schema/names/` lists the stored names that each schema added, and [`Feature`](crate::Feature) the rules that the newest one changes.
 
 use std::io::{self, Write};
 
@@ -20,10 +20,13 @@ mod needs;
 pub use needs::needs;
 
 /// The newest schema that this binary supports.
-pub const CURRENT: u16 = 9;
+pub const CURRENT: u16 = 10;
 
-/// The oldest schema that this binary supports. Clusters with an older one have to be upgraded in several steps.
-pub const OLDEST: u16 = 1;
+/// The oldest schema whose rules this binary has. A state with an older one is migrated before anything is applied to it.
+pub const OLDEST: u16 = 9;
+
+/// The oldest schema that this binary reads.
+pub const OLDEST_READ: u16 = 1;
 
 /// An entry or a row that cannot be decoded. The node stops there, because it would have
 /// another state without it than the other nodes.
@@ -46,6 +49,14 @@ pub enum Corrupt {
         /// The kind of data, for example `row`.
         what: &'static str,
         /// Its schema.
+        found: u16,
+    },
+    /// An entry that was decided by rules which this binary does not have.
+    #[error(
+        "the log entry was decided by the rules of schema {found}, but this version has only those from schema {OLDEST} on"
+    )]
+    Older {
+        /// The schema of the cluster at this entry.
         found: u16,
     },
     /// Damaged, or of an unknown form.
@@ -87,10 +98,12 @@ pub(crate) fn decode<T: DeserializeOwned>(what: &'static str, bytes: &[u8]) -> R
         length: bytes.len(),
     })?;
     match u16::from_be_bytes(*number) {
-        OLDEST..=CURRENT => rmp_serde::from_slice(body).map_err(|problem| Corrupt::Undecodable {
-            what,
-            problem: problem.to_string(),
-        }),
+        OLDEST_READ..=CURRENT => {
+            rmp_serde::from_slice(body).map_err(|problem| Corrupt::Undecodable {
+                what,
+                problem: problem.to_string(),
+            })
+        }
         found => Err(Corrupt::Newer { what, found }),
     }
 }

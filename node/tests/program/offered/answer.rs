@@ -95,7 +95,8 @@ pub fn parsed(text: &str) -> Value {
     if text.contains("# TYPE muster_") {
         return metrics(text);
     }
-    serde_yaml_ng::from_str(text).unwrap_or_else(|_| text.into())
+    serde_saphyr::from_str_with_options(text, serde_saphyr::serde_yaml!())
+        .unwrap_or_else(|_| text.into())
 }
 
 /// The labels of each metric.
@@ -159,24 +160,6 @@ pub fn steady<'a>(runs: impl IntoIterator<Item = &'a Value>, version: &str) -> V
     leave_open(&mut common, BY_CHANCE);
     leave_open(&mut common, NO_PROMISE);
     common
-}
-
-/// What an answer has more than an earlier one, if anything.
-pub fn beyond(before: &Value, now: Value) -> Option<Value> {
-    match (before, now) {
-        (before, now) if *before == now => None,
-        (Value::Object(before), Value::Object(now)) => {
-            let more = now
-                .into_iter()
-                .filter_map(|(name, now)| match before.get(&name) {
-                    Some(before) => Some((name, beyond(before, now)?)),
-                    None => Some((name, now)),
-                });
-            let more: Map<_, _> = more.collect();
-            (!more.is_empty()).then(|| more.into())
-        }
-        (_, now) => Some(now),
-    }
 }
 
 /// What both have.

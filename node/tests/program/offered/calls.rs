@@ -1,7 +1,6 @@
-//! The program is asked what released versions were asked, and its answers have everything that theirs had.
+//! The program is asked what the last release was asked, and its answers have everything that those had.
 //!
-//! `VERSION/calls.txt` has the calls that came with a version, and `answers-of-VERSION.jsonl` beside it has that
-//! version's answers. The files of later versions have only what their answers added.
+//! `VERSION/calls.txt` has the calls that came with a version, and `answers.jsonl` beside it has the answers of the last release.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -14,8 +13,8 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 
-use super::answer::{beyond, for_programs, lacks, parsed, steady};
-use super::{is_recorded_now, kept, openapi, read, releases, serve, three_runs};
+use super::answer::{for_programs, lacks, parsed, steady};
+use super::{is_recorded_now, kept, last_release, openapi, read, releases, serve, three_runs};
 use crate::process::workstation::until;
 use crate::process::{Node, muster, said, started};
 
@@ -254,7 +253,6 @@ fn conversation(calls: &str) -> Vec<(&str, Value)> {
             last = answer.to_string();
             site.names
                 .insert("last".to_owned(), answer["body"].to_string());
-            openapi::as_in_0_2_0(&mut answer["body"]);
             for_programs(&mut answer);
             told.push((call, answer));
         }
@@ -262,71 +260,48 @@ fn conversation(calls: &str) -> Vec<(&str, Value)> {
     told
 }
 
-/// The calls whose released answers were wrong.
-const CORRECTED: [&str; 1] = [
-    // It drained a node for a version that cannot open the data of the cluster.
-    "muster cluster upgrade next --to 0.1.0",
-];
-
-fn answers_of(version: &str, calls_of: &str) -> PathBuf {
-    kept(calls_of, &format!("answers-of-{version}.jsonl"))
-}
-
-/// The calls of one version, with the answers of another.
-fn recorded(version: &str, calls_of: &str) -> Vec<(String, Value)> {
-    let lines = read(&answers_of(version, calls_of));
-    let calls = lines.lines().map(|line| {
-        let (call, mut answer) = serde_json::from_str(line).unwrap();
-        for_programs(&mut answer);
-        (call, answer)
-    });
-    calls.collect()
-}
-
-fn record(version: &str, calls_of: &'static str, calls: &str) {
+fn record(calls: &str, path: &Path) {
     let runs = three_runs(|| conversation(calls));
-    let earlier = releases(calls_of).take_while(|earlier| *earlier != version);
-    let earlier: Vec<_> = earlier.map(|it| recorded(it, calls_of)).collect();
     let lines = runs[0].iter().enumerate().map(|(number, (call, _))| {
-        let mut answer = steady(runs.iter().map(|run| &run[number].1), version);
+        let mut answer = steady(runs.iter().map(|run| &run[number].1), last_release());
         if answer["body"].get("openapi").is_some() {
             // The whole document has a megabyte. Its outline is recorded instead.
             answer["body"] = json!({});
         }
-        for known in &earlier {
-            answer = beyond(&known[number].1, answer).unwrap_or(json!({}));
-        }
         format!("{}\n", json!([call, answer]))
     });
-    fs::write(answers_of(version, calls_of), lines.collect::<String>()).unwrap();
+    fs::write(path, lines.collect::<String>()).unwrap();
 }
 
 #[test]
 #[ignore = "slow"]
-fn everything_that_a_release_answered_is_answered() {
+fn everything_that_the_last_release_answered_is_answered() {
     let mut gone = Vec::new();
-    for calls_of in releases("0.2.0") {
-        let calls = read(&kept(calls_of, "calls.txt"));
-        if let Some(version) = releases(calls_of).find(|it| is_recorded_now(it)) {
-            record(version, calls_of, &calls);
+    for version in releases("0.2.0") {
+        let (calls, path) = (
+            read(&kept(version, "calls.txt")),
+            kept(version, "answers.jsonl"),
+        );
+        if is_recorded_now(last_release()) {
+            record(&calls, &path);
         }
+        let recorded: Vec<(String, Value)> = read(&path)
+            .lines()
+            .map(|line| serde_json::from_str(line).unwrap())
+            .collect();
         let answers = conversation(&calls);
-        for version in releases(calls_of) {
-            let recorded = recorded(version, calls_of);
-            let is_whole = (recorded.iter().map(|it| &it.0)).eq(answers.iter().map(|it| it.0));
-            assert!(
-                is_whole,
-                "the calls of {calls_of} changed; record {version} again"
-            );
-            for ((call, before), (_, now)) in recorded.iter().zip(&answers) {
-                let lacking = lacks(before, now).filter(|_| !CORRECTED.contains(&call.as_str()));
-                gone.extend(lacking.map(|what| format!("{version}: {call}\n    {what}")));
-            }
+        let is_whole = (recorded.iter().map(|it| &it.0)).eq(answers.iter().map(|it| it.0));
+        assert!(
+            is_whole,
+            "the calls of {version} changed; record them again"
+        );
+        for ((call, before), (_, now)) in recorded.iter().zip(&answers) {
+            gone.extend(lacks(before, now).map(|what| format!("{version}: {call}\n    {what}")));
         }
     }
     assert!(
         gone.is_empty(),
-        "releases offered more:\n{}",
+        "the last release offered more:\n{}",
         gone.join("\n")
     );
 }

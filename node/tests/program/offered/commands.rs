@@ -1,4 +1,4 @@
-//! The commands, flags and environment variables that came with each version. A line of `VERSION/commands.txt` has
+//! The commands, flags and environment variables of the last release. A line of `commands.txt` has
 //! words that the program took, then the variable of the last flag, and that flag's default.
 
 use std::ffi::OsStr;
@@ -7,7 +7,7 @@ use clap::error::ErrorKind;
 use clap::{Arg, Command, CommandFactory as _};
 use muster_cli::Cli;
 
-use super::{is_recorded_now, kept, read, releases};
+use super::{is_recorded_now, kept, last_release, read};
 
 /// Of these every argument takes one.
 const VALUES: &[&str] = &[
@@ -24,18 +24,14 @@ const VALUES: &[&str] = &[
 #[ignore = "slow"]
 fn every_command_and_flag_is_there() {
     let now = Cli::command();
-    let mut known = String::new();
-    for version in releases("0.2.0") {
-        let path = kept(version, "commands.txt");
-        if is_recorded_now(version) {
-            assert_eq!(now.get_version(), Some(version), "use its checkout");
-            let mut lines = Vec::new();
-            record(&now, "muster", &mut lines);
-            lines.retain(|line| !known.lines().any(|known| known == line));
-            std::fs::write(&path, lines.join("\n") + "\n").unwrap();
-        }
-        known += &read(&path);
+    let path = kept("", "commands.txt");
+    if is_recorded_now(last_release()) {
+        assert_eq!(now.get_version(), Some(last_release()), "use its checkout");
+        let mut lines = Vec::new();
+        record(&now, "muster", &mut lines);
+        std::fs::write(&path, lines.join("\n") + "\n").unwrap();
     }
+    let known = read(&path);
     let lacking = known.lines().filter(|line| {
         let words = line.split('\t').next().unwrap_or_default();
         !takes(words) || told(&now, words) != **line
@@ -43,7 +39,7 @@ fn every_command_and_flag_is_there() {
     let lacking: Vec<&str> = lacking.collect();
     assert!(
         lacking.is_empty(),
-        "releases took these:\n{}",
+        "the last release took these:\n{}",
         lacking.join("\n")
     );
 }

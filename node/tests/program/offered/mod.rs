@@ -1,10 +1,11 @@
-//! What a released version offered, this program offers too. Texts for people may change, and anything may be added.
+//! What the last release offered, this program offers too, and it opens what any release has stored. Texts for people may
+//! change, and anything may be added.
 //!
-//! Each version in `deploy/releases` has a folder of records, which that version made itself. To record a version:
+//! The last version in `deploy/releases` has made all records itself. To record the next one:
 //!
 //! 1. Add it to `deploy/releases`, and write the calls that are new in it to `VERSION/calls.txt`.
 //! 2. Let it store something of each new kind in `store.sh`, and run that script.
-//! 3. Run these tests in a checkout of the version, with `RECORD=VERSION`. They write its records and then compare.
+//! 3. Run these tests in a checkout of the version, with `RECORD=VERSION`. They write the records and then compare.
 //!    Only `commands` needs the checkout; for the others it is enough to set `PROGRAM` to the version's binary.
 
 mod answer;
@@ -27,6 +28,10 @@ fn releases(first: &'static str) -> impl Iterator<Item = &'static str> {
         .skip_while(move |version| *version != first)
 }
 
+fn last_release() -> &'static str {
+    releases("0.1.0").last().unwrap()
+}
+
 /// A file in the folder of a version.
 pub fn kept(version: &str, name: &str) -> PathBuf {
     let offered = Path::new("tests/program/offered");
@@ -37,7 +42,7 @@ fn read(path: &Path) -> String {
     std::fs::read_to_string(path).unwrap_or_else(|why| panic!("{}: {why}", path.display()))
 }
 
-/// A node that leaves port 53 of the host alone. Versions before 0.4.0 would refuse the flag for that.
+/// A node that leaves port 53 of the host alone.
 fn serve(dir: &Path) -> Command {
     let mut command = process::serve(dir);
     command.env("MUSTER_DNS_PORT", free_port());

@@ -39,13 +39,6 @@ pub fn outline(document: &Value) -> Value {
     for (name, schema) in members(&document["components"]["schemas"]) {
         let mut fields = BTreeMap::new();
         describe(document, schema, "", &mut fields);
-        // A write with a driver may leave it out. Clients that always send it still work.
-        if let Some(user) = fields
-            .get_mut(".bmc.user")
-            .filter(|_| name.ends_with("Write"))
-        {
-            user.insert("required".into());
-        }
         outline.insert(name.clone(), json!(fields));
     }
     json!({"body": outline})
@@ -101,29 +94,4 @@ fn items(array: &Value) -> impl Iterator<Item = &Value> {
 
 fn text(value: &Value) -> &str {
     value.as_str().unwrap_or_default()
-}
-
-/// Writes out the references to parameters and answers, and lets an exact status of success count as `2XX`. Other
-/// answers than the document stay as they are.
-pub fn as_in_0_2_0(body: &mut Value) {
-    if body.get("openapi").is_none() {
-        return;
-    }
-    let document = body.clone();
-    let resolve = |part: &mut Value| *part = resolved(&document, part).clone();
-    let paths = body["paths"].as_object_mut().unwrap().values_mut();
-    for operation in paths.flat_map(|it| it.as_object_mut().unwrap().values_mut()) {
-        operation["parameters"]
-            .as_array_mut()
-            .into_iter()
-            .flatten()
-            .for_each(resolve);
-        let responses = operation["responses"].as_object_mut().unwrap();
-        responses.values_mut().for_each(resolve);
-        let (_, success) = responses
-            .iter()
-            .find(|(status, _)| status.starts_with('2'))
-            .unwrap();
-        responses.insert("2XX".to_owned(), success.clone());
-    }
 }

@@ -304,6 +304,24 @@ SITE
     kill $witness 2>/dev/null || true
     call reservations delete 10.77.0.51 --yes
 fi
+if since 0.8.0; then
+    call apply -f - <<'SITE'
+- {kind: bootenv, name: declared, kernel: lab/vmlinuz, installs: true, kernel_args: "token={{ machine.token }}",
+   takes_layout: false, takes_install_disk: true, confirms_install: true}
+- {kind: bootenv, name: memory, kernel: lab/vmlinuz, diskless: true}
+- {kind: task, name: erase-all, script: "true", runs_in: memory, destroys: true, erases_disks: true}
+- {kind: workflow, name: prepare, through_bmc: true, independent: true, steps: [{bmc_password: true}, {raid: true}]}
+- {kind: pool, name: unerased, release_workflow: clean, allow_unerased_disks: true}
+- {kind: role, name: raid, rules: [{verbs: [raid, rotate_password, read_password], kinds: [machines]}]}
+- {kind: zone, name: adopted.test, update_servers: [198.51.100.53], publish: paused, adopt_names: true, tsig_key: muster,
+   tsig_secret: aHVzaA==}
+- {kind: machine, name: k1, uuid: 00000000-0000-4000-8000-000000000081, macs: ["52:54:00:00:00:81"], params: {password: hush}}
+- {kind: machine, name: k2, macs: ["52:54:00:00:00:82"], bootenv: memory}
+SITE
+    call machines install k1 --bootenv declared --yes
+    token=$(boot "boot.ipxe?mac=52:54:00:00:00:81" | grep -oPm 1 'token=\K\S+')
+    boot "machines/00000000-0000-4000-8000-000000000081/report?status=done&token=$token" -d up >/dev/null
+fi
 if since 0.4.0; then
     call run hello w2 --tolerate 1
     step 22 '"done": false, "message": "exit code 1", "log": "bm8K"'

@@ -1,6 +1,6 @@
 //! What a released version stored is opened whole: a data directory and a backup that `store.sh` had it write.
 //!
-//! `VERSION/stored.json` is what the version itself reads of them.
+//! `VERSION/stored.json` is what the last release reads of them, after `cluster finalize`.
 
 use std::fs;
 use std::os::unix::net::UnixStream;
@@ -11,11 +11,11 @@ use serde_json::{Value, json};
 
 use super::answer::{lacks, steady};
 use super::calls::{argument, exchange};
-use super::{is_recorded_now, kept, read, releases, serve, three_runs};
+use super::{is_recorded_now, kept, last_release, read, releases, serve, three_runs};
 use crate::process::workstation::until;
 use crate::process::{Node, Operator, muster, started};
 
-/// Everything that can be read, and a text that has a secret in it. The record of a version has what it knows of this.
+/// Everything that can be read, and a text that has a secret in it.
 const READ: &[&str] = &[
     "settings",
     "params",
@@ -88,6 +88,9 @@ const READ: &[&str] = &[
     "jobs/7/machines",
     "jobs/7/log",
     "cluster/ca-rotation",
+    "machines/k1/storage",
+    "machines/k1/secrets",
+    "search/machines?fields=name,status,host_keys",
 ];
 
 /// A node on a directory, the port of its API, and what it reads, without what the node adds.
@@ -105,6 +108,9 @@ fn open(dir: &Path) -> (Node, String, Value) {
         let answer = get("artifacts");
         answer["code"] == "200" && !answer["body"].to_string().contains(r#""restored""#)
     });
+    if is_recorded_now(last_release()) {
+        Operator::of(dir).done(&["cluster", "finalize"]);
+    }
     let answers = READ.iter().filter_map(|path| {
         let answer = get(path);
         let body = &answer["body"];
@@ -173,11 +179,11 @@ fn a_removed_node_that_0_7_0_waited_for_is_still_unconfirmed() {
     assert_eq!(cluster["body"]["unconfirmed_nodes"], json!(["n2"]));
 }
 
-/// A restore takes the attempts from pending installs, so that they wait for a person.
-fn is_suspension(difference: &str) -> bool {
-    difference.starts_with(".restored.")
-        && difference.contains("install.attempts was")
-        && difference.ends_with("and is 0")
+/// A migration rewrites these objects at the revision of the last write. `finalize` had a revision of its own.
+fn is_revision_of_migration(difference: &str) -> bool {
+    let place = difference.split(' ').next().unwrap_or_default();
+    let kinds = [".roles[", ".users[", ".settings["];
+    place.ends_with("].revision") && kinds.iter().any(|kind| place.contains(kind))
 }
 
 #[test]
@@ -185,13 +191,13 @@ fn is_suspension(difference: &str) -> bool {
 fn what_a_release_stored_is_opened_and_restored_whole() {
     for version in releases("0.1.0") {
         let record = kept(version, "stored.json");
-        if is_recorded_now(version) {
+        if is_recorded_now(last_release()) {
             let runs = three_runs(|| opened_and_restored(version));
-            fs::write(&record, format!("{}\n", steady(&runs, version))).unwrap();
+            fs::write(&record, format!("{}\n", steady(&runs, last_release()))).unwrap();
         }
         let before = serde_json::from_str(&read(&record)).unwrap();
         let now = opened_and_restored(version);
-        let gone = Vec::from_iter(lacks(&before, &now).filter(|line| !is_suspension(line)));
+        let gone = Vec::from_iter(lacks(&before, &now).filter(|it| !is_revision_of_migration(it)));
         assert!(
             gone.is_empty(),
             "{version} stored more:\n{}",

@@ -11,7 +11,7 @@ use super::CURRENT;
 ///
 /// Add the names of a schema here when it is released. `tests/names` prints them. It cannot find a name that only
 /// a handwritten `Serialize` has, such as `StepText`. Add that by hand, on a line of its own.
-const FROZEN: [(u16, &str); 8] = [
+const FROZEN: [(u16, &str); 9] = [
     (1, include_str!("names/1.txt")),
     (2, include_str!("names/2.txt")),
     (3, include_str!("names/3.txt")),
@@ -20,6 +20,7 @@ const FROZEN: [(u16, &str); 8] = [
     (6, include_str!("names/6.txt")),
     (7, include_str!("names/7.txt")),
     (8, include_str!("names/8.txt")),
+    (9, include_str!("names/9.txt")),
 ];
 
 /// The name of a type, field or variant. `since` is the first schema that has it.

@@ -156,39 +156,23 @@ fn what_schema_2_has_more_has_frozen_entries() {
 }
 
 #[test]
-fn the_samples_apply_to_frozen_rows() {
-    let mut state = State::default();
-    let mut disk: BTreeMap<Vec<u8>, Vec<u8>> = BTreeMap::new();
-    for ((name, entry), index) in entries().into_iter().zip(1u64..) {
-        for (outcome, _) in state.apply(Revision::new(index, 0), &entry) {
-            outcome
-                .result
-                .unwrap_or_else(|why| panic!("{name} was refused: {why}"));
-        }
-        for write in state.take_rows().expect("rows") {
-            match write.value {
-                Some(value) => disk.insert(write.key, value),
-                None => disk.remove(&write.key),
-            };
-        }
-    }
-    let mut now = String::new();
-    for (key, value) in &disk {
-        writeln!(now, "{} {}", hex::encode(key), hex::encode(value)).expect("write to a string");
-    }
-    writeln!(now, "digest {}", state.digest()).expect("write to a string");
-    assert_eq!(frozen("schema-1-rows.txt"), now, "the stored rows changed");
+fn frozen_rows_keep_their_bytes_and_their_digest() {
+    let frozen = frozen("schema-1-rows.txt");
+    let (rows, digest) = frozen.split_once("digest ").expect("a digest");
+    let disk = BTreeMap::from_iter(rows.lines().map(|line| {
+        let (key, value) = line.split_once(' ').expect("a key and a value");
+        (
+            hex::decode(key).expect("hex"),
+            hex::decode(value).expect("hex"),
+        )
+    }));
 
-    let whole: BTreeMap<_, _> = state
-        .rows()
-        .expect("rows")
-        .into_iter()
-        .filter_map(|write| Some((write.key, write.value?)))
-        .collect();
-    assert_eq!(whole, disk, "what is on disk is what is in memory");
-    let loaded = State::load(disk).expect("load");
-    assert_eq!(loaded.digest(), state.digest());
-    assert_eq!(loaded.rows().expect("rows"), state.rows().expect("rows"));
+    let state = State::load(disk.clone()).expect("load");
+
+    assert_eq!(state.digest().to_string(), digest.trim());
+    let rows = state.rows().expect("rows").into_iter();
+    let written = BTreeMap::from_iter(rows.filter_map(|write| Some((write.key, write.value?))));
+    assert_eq!(written, disk);
 }
 
 #[test]

@@ -16,7 +16,7 @@ use used::{Used, used_in};
 use walk::{Names, names_in};
 
 /// As in `src/schema/names`: a type or a variant, and what is in it.
-const RELEASED: [&str; 8] = [
+const RELEASED: [&str; 9] = [
     include_str!("../../src/schema/names/1.txt"),
     include_str!("../../src/schema/names/2.txt"),
     include_str!("../../src/schema/names/3.txt"),
@@ -25,6 +25,7 @@ const RELEASED: [&str; 8] = [
     include_str!("../../src/schema/names/6.txt"),
     include_str!("../../src/schema/names/7.txt"),
     include_str!("../../src/schema/names/8.txt"),
+    include_str!("../../src/schema/names/9.txt"),
 ];
 
 /// Everything that an entry or a row can hold.
@@ -92,13 +93,14 @@ fn what_is_new_has_a_sample() {
 }
 
 /// The samples of each released schema. Schemas 1 and 2 have theirs in `golden`.
-const SAMPLES: [(u16, &str); 6] = [
+const SAMPLES: [(u16, &str); 7] = [
     (3, include_str!("3.jsonl")),
     (4, include_str!("4.jsonl")),
     (5, include_str!("5.jsonl")),
     (6, include_str!("6.jsonl")),
     (7, include_str!("7.jsonl")),
     (8, include_str!("8.jsonl")),
+    (9, include_str!("9.jsonl")),
 ];
 
 /// Whether stored bytes are read as a sample, and the bytes that it is stored as.

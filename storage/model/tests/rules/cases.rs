@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 pub struct Case {
     pub after: u64,
     pub if_match: Option<u64>,
-    /// The user who sends it, and how they logged in. Without one it is `admin`, as before schema 4.
+    /// The user who sends it, and how they logged in. Without one it is `admin`.
     pub by: Option<(&'static str, Value)>,
     /// The machines for which it overrides the setting `protect_in_use`.
     pub overridden: Vec<String>,
@@ -65,10 +65,10 @@ pub fn founding() -> Value {
         "member": member("n1", NODE)}})
 }
 
-/// Its binary is 0.2.0's.
+/// Its binary is 0.8.0's.
 pub fn member(name: &str, address: &str) -> Value {
     json!({"id": 1, "name": name, "address": address, "peer_port": 8093, "api_port": 8092,
-        "boot_port": 8091, "version": "0.2.0", "min_schema": 1, "max_schema": 2,
+        "boot_port": 8091, "version": "0.8.0", "min_schema": 1, "max_schema": 9,
         "key_hash": "09".repeat(32), "identifiers": [address]})
 }
 
@@ -390,7 +390,7 @@ fn texts() -> Vec<Value> {
         json!({"many": [template("same", "1"), template("same", "2")]}),
         delete("profile", "secret"),
         json!({"alert": {"node": 1, "trouble": {"minority": {"since": 1, "until": 2}}}}),
-        json!({"raise_schema": {"to": 2}}),
+        json!({"raise_schema": {"to": 9}}),
         json!({"raise_schema": {"to": 1}}),
     ]
 }

@@ -2,9 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::cases::{
-    Case, artifact, bind, case, client, delete, founding, mac, member, put, release, uuid,
-};
+use super::cases::{Case, artifact, bind, case, client, delete, founding, mac, put, release, uuid};
 use super::chance::Chance;
 
 const ISSUER: &str = "https://id.example.org";
@@ -13,12 +11,9 @@ fn hash(number: u8) -> String {
     format!("{number:02x}").repeat(32)
 }
 
-/// A cluster of schema 2 that is raised to 3 and then to 4. It is sent the new commands at each of them.
-pub fn upgrade() -> Vec<Case> {
-    let mut node = member("n1", "10.77.0.11");
-    (node["version"], node["max_schema"]) = (json!("0.3.0"), json!(4));
+/// Each of these commands once.
+pub fn tour() -> Vec<Case> {
     let lab = "10.77.0.50";
-    let raise = |to: u16| json!({"raise_schema": {"to": to}});
     let commands = [
         founding(),
         artifact("k"),
@@ -36,17 +31,9 @@ pub fn upgrade() -> Vec<Case> {
         ),
         json!({"add_token": {"hash": hash(1), "user": "bob", "expires_at": u64::MAX}}),
         bind(&client(1), lab),
-        raise(3),
-        json!({"update_member": node}),
-        put(
-            "profile",
-            json!({"name": "early", "description": "needs schema 3"}),
-        ),
-        raise(3),
     ];
     let mut cases: Vec<Case> = commands.map(|command| case(1, command)).into();
     cases.extend((0..KINDS).map(|kind| case(1, command(kind, |_| 0))));
-    cases.push(case(1, raise(4)));
     cases.push(case(1, release(&client(1), lab)));
     cases.extend((0..KINDS).map(|kind| case(1, command(kind, |_| 0))));
     // A clock that jumps does not empty the journal.

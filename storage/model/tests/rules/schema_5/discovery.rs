@@ -73,7 +73,6 @@ pub fn by_rules(log: &mut Log) {
     ]);
     log.send(arrives(0x24, json!({"serial": "GONE21"})));
     log.send(arrives(0x25, disk("USED", json!({"blank": false}))));
-    // It was deleted before schema 5.
     log.send(arrives(0x20, json!({})));
     log.send(arrives(0x26, json!({})));
     log.after(HOUR, judge(0x26));

@@ -1,4 +1,4 @@
-//! How much users and strangers can make the state keep. A new bound must not hold in schema 5.
+//! How much users and strangers can make the state keep.
 
 use serde_json::{Map, Value, json};
 

@@ -1,6 +1,4 @@
 //! Logs with the commands of schema 5. They are made of scenes, each of which leaves no job or order open.
-//!
-//! The scenes also hold what is surprising or wrong in 0.4.0: a correction must leave schema 5 as it is.
 
 pub mod agents;
 pub mod blanks;
@@ -16,7 +14,6 @@ pub use chance::mixed;
 use serde_json::{Value, json};
 
 use super::cases::{Case, artifact, case, delete, founding, mac, member, put, uuid};
-use super::founded_with;
 
 /// The numbers of the machines that the site has from its beginning.
 pub const MACHINES: [u8; 4] = [1, 2, 3, 4];
@@ -45,7 +42,7 @@ impl Log {
         self.after(HOUR, json!("expire"));
     }
 
-    /// Adds a command that overrides the protection of these machines. Since schema 7.
+    /// Adds a command that overrides the protection of these machines.
     pub fn overriding(&mut self, machines: &[u8], command: Value) {
         self.0.push(Case {
             overridden: jobs::uuids(machines),
@@ -66,8 +63,8 @@ impl Log {
 /// Adds commands that belong together to the log of a site.
 pub type Scene = fn(&mut Log);
 
-/// The scenes of [`upgrade`].
-pub const AFTER_THE_UPGRADE: &[Scene] = &[
+/// The scenes of [`tour`].
+const TOUR: &[Scene] = &[
     network::imports,
     network::zones,
     network::service_addresses,
@@ -89,8 +86,8 @@ pub const AFTER_THE_UPGRADE: &[Scene] = &[
     a_month_passes,
 ];
 
-/// Those of [`scenes`].
-pub const FURTHER: &[Scene] = &[
+/// The other ones.
+const FURTHER: &[Scene] = &[
     network::names_of_clients,
     network::changes_that_hurt,
     power::controllers,
@@ -107,39 +104,35 @@ pub const FURTHER: &[Scene] = &[
     limits::many_strangers,
 ];
 
-/// A cluster of schema 4 that is raised to 5, and is then sent every new command.
-pub fn upgrade() -> Vec<Case> {
-    let mut log = Log(founded_with(4, vec![case(1, founding())]));
-    let raise = json!({"raise_schema": {"to": 5}});
-    // Schema 4 refuses what is new, and does not remember a deleted machine.
+/// Each command of schema 5, in one cluster.
+pub fn tour() -> Vec<Case> {
+    let mut log = Log(vec![case(1, founding())]);
     log.send([
-        put("machine", machine(9)),
-        jobs::task("early", json!({})),
         put("machine", json!({"name": "old", "macs": [mac(0x20)]})),
         delete("machine", "old"),
-        raise.clone(),
-        json!({"update_member": node("n1", "10.77.0.11")}),
-        raise,
     ]);
     site(&mut log);
-    for scene in AFTER_THE_UPGRADE {
+    for scene in TOUR {
         scene(&mut log);
     }
     log.0
 }
 
-/// Further scenes, each in a new cluster. The record has room only for their results.
+/// Each scene in a new cluster.
 pub fn scenes() -> impl Iterator<Item = Vec<Case>> {
-    FURTHER.iter().map(|scene| {
-        let mut log = founded();
-        scene(&mut log);
-        log.0
-    })
+    TOUR.iter().chain(FURTHER).map(alone)
 }
 
-/// The site, in a cluster that was founded with schema 5.
+/// A scene in a new cluster.
+pub fn alone(scene: &Scene) -> Vec<Case> {
+    let mut log = founded();
+    scene(&mut log);
+    log.0
+}
+
+/// The site, in a new cluster.
 pub fn founded() -> Log {
-    let mut log = Log(founded_with(5, vec![case(1, founding())]));
+    let mut log = Log(vec![case(1, founding())]);
     site(&mut log);
     log
 }
@@ -170,12 +163,6 @@ pub fn machine(number: u8) -> Value {
     let role = if number <= 2 { "web" } else { "db" };
     json!({"uuid": uuid(number), "name": format!("m{number}"), "macs": [mac(number)],
         "labels": {"role": role}, "bmc": power::controller(&power::address(number))})
-}
-
-/// A node whose binary is 0.4.0's.
-pub fn node(name: &str, address: &str) -> Value {
-    let binary = json!({"version": "0.4.0", "max_schema": 5});
-    with(member(name, address), binary)
 }
 
 /// An object with further or other fields.
@@ -225,7 +212,7 @@ fn restore(log: &mut Log) {
         power::order(1, "on"),
         jobs::order("hello", &[2], json!({})),
         json!({"refound": {"cluster_id": uuid(0xc2), "ca_key_sealed": "04",
-            "keyring": [{"id": 1, "key": "0809"}], "member": node("n1", "10.77.0.11")}}),
+            "keyring": [{"id": 1, "key": "0809"}], "member": member("n1", "10.77.0.11")}}),
         power::order(1, "on"),
         jobs::steer("resume", &[]),
         json!({"power": "resume"}),

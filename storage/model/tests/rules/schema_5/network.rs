@@ -3,9 +3,9 @@
 use serde_json::{Value, json};
 
 use super::blanks::NOW;
-use super::{HOUR, Log, node, with};
+use super::{HOUR, Log, with};
 use crate::rules::BEGIN;
-use crate::rules::cases::{bind, client, delete, mac, put};
+use crate::rules::cases::{bind, client, delete, mac, member, put};
 
 /// The subnet of the site.
 pub fn lab(more: Value) -> Value {
@@ -118,7 +118,7 @@ pub fn names_of_clients(log: &mut Log) {
 /// What clients depend on can be taken away.
 pub fn changes_that_hurt(log: &mut Log) {
     log.send([
-        json!({"add_member": {"member": node("n2", "10.77.0.12")}}),
+        json!({"add_member": {"member": member("n2", "10.77.0.12")}}),
         serve_at(&["10.77.0.10/24"]),
         lab(json!({"dns_servers": ["10.77.0.10"]})),
         json!({"remove_member": {"node": 1}}),

@@ -7,7 +7,6 @@ use super::jobs::{delegate_appears, delegate_starts, delete_job, with_clean_up};
 use super::{claims, rights};
 use crate::rules::cases::{Case, delete};
 use crate::rules::chance::Chance;
-use crate::rules::founded_with;
 use crate::rules::schema_5::chance::{WORKFLOWS, add_some, step};
 use crate::rules::schema_5::jobs::{order, steer};
 use crate::rules::schema_5::{Log, MACHINES, agents, founded, with};
@@ -28,7 +27,7 @@ pub fn mixed(seed: u64, length: usize) -> Vec<Case> {
             _ => log.send([right(chance, number)]),
         }
     }
-    founded_with(6, log.0)
+    log.0
 }
 
 fn workflow(chance: &mut Chance, level: usize) -> Value {

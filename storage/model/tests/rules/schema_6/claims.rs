@@ -3,13 +3,13 @@
 use serde_json::{Value, json};
 
 use super::rights::{role, user};
-use crate::rules::cases::{delete, put, uuid};
+use crate::rules::cases::{delete, member, put, uuid};
 use crate::rules::schema_5::agents::Agent::{First, InMemory};
 use crate::rules::schema_5::agents::{self, fails, runs, succeeds};
 use crate::rules::schema_5::blanks::CLAIM;
 use crate::rules::schema_5::discovery::{arrives, disk, inventory, rule};
 use crate::rules::schema_5::jobs::{order, steer, uuids, workflow};
-use crate::rules::schema_5::{Log, MACHINES, lock, machine, node, power, sealed, unlock, with};
+use crate::rules::schema_5::{Log, MACHINES, lock, machine, power, sealed, unlock, with};
 
 pub fn pool(name: &str, workflow: &str) -> Value {
     let pool = json!({"name": name, "release_workflow": workflow});
@@ -218,7 +218,7 @@ pub fn discovered_machines(log: &mut Log) {
 
 /// A restored cluster withdraws the free machines, and releases nothing until somebody says so.
 pub fn restore(log: &mut Log) {
-    let member = with(node("n1", "10.77.0.11"), json!({"max_schema": 6}));
+    let member = member("n1", "10.77.0.11");
     lab(log);
     log.send([
         claim("ci", 2, json!({})),

@@ -1,6 +1,4 @@
 //! Logs with the commands of schema 6. They use the site and the helpers of schema 5.
-//!
-//! The scenes also hold what is surprising or wrong in 0.5.0: a correction must leave schema 6 as it is.
 
 mod chance;
 pub mod claims;
@@ -15,12 +13,11 @@ pub use limits::{BUDGETS, many_strangers};
 use serde_json::json;
 
 use super::cases::{Case, delete, put};
-use super::founded_with;
 use super::schema_5::jobs::{order, steer, workflow};
-use super::schema_5::{self, Log, Scene, agents, node, sealed, with};
+use super::schema_5::{self, Log, Scene, agents, alone, sealed};
 
-/// The scenes of [`upgrade`].
-pub const AFTER_THE_UPGRADE: &[Scene] = &[
+/// The scenes of [`tour`].
+const TOUR: &[Scene] = &[
     journal,
     rights::hosts,
     network::reservations,
@@ -30,11 +27,9 @@ pub const AFTER_THE_UPGRADE: &[Scene] = &[
     claims::claims_and_releases,
 ];
 
-/// A cluster of schema 5 that is raised to 6, and is then sent every new command.
-pub fn upgrade() -> Vec<Case> {
+/// Each command of schema 6, in one cluster.
+pub fn tour() -> Vec<Case> {
     let mut log = schema_5::founded();
-    let raise = json!({"raise_schema": {"to": 6}});
-    let binary = json!({"version": "0.5.0", "max_schema": 6});
     let hook = json!({"name": "chat", "url": "https://hooks.invalid/", "events": ["machine"],
         "secret_sealed": sealed(), "owner": "admin"});
     log.send([
@@ -44,34 +39,18 @@ pub fn upgrade() -> Vec<Case> {
     ]);
     log.by("ann", order("twice", &[1], json!({})));
     log.by("ann", agents::invite(2, 0x10));
-    // Schema 5 refuses new kinds, and new forms of old fields. The job of a deleted user goes on.
     log.send([
-        claims::pool("lab", "twice"),
-        workflow("early", json!([{"task": "hello", "on": "role!=db"}])),
-        workflow("early", json!([{"task": "hello", "at_once": "all"}])),
         delete("user", "ann"),
-        order("twice", &[3], json!({})),
-    ]);
-    log.send(agents::succeeds(1));
-    // The switch pauses her job, but leaves her invitation. The other job goes on by the new rules.
-    log.send([
-        agents::Agent::First.starts(3),
-        raise.clone(),
-        json!({"update_member": with(node("n1", "10.77.0.11"), binary)}),
-        raise,
-        agents::Agent::First.starts(1),
         agents::accept(2, 0x10),
-        steer("resume", &[]),
-        agents::report(3, json!({})),
+        steer("cancel", &[]),
     ]);
-    log.send([1, 3].into_iter().flat_map(agents::succeeds));
-    for scene in AFTER_THE_UPGRADE {
+    for scene in TOUR {
         scene(&mut log);
     }
     log.0
 }
 
-/// Further scenes, each in a new cluster. The record has room only for their results.
+/// Each scene in a new cluster.
 pub fn scenes() -> impl Iterator<Item = Vec<Case>> {
     let scenes: &[Scene] = &[
         claims::refusals,
@@ -96,23 +75,10 @@ pub fn scenes() -> impl Iterator<Item = Vec<Case>> {
         limits::costly_values,
         limits::full_budget,
     ];
-    scenes.iter().map(alone)
+    TOUR.iter().chain(scenes).map(alone)
 }
 
-/// The scenes of schema 5, each in a new cluster of schema 6. Many of them end otherwise there.
-pub fn scenes_of_schema_5() -> impl Iterator<Item = Vec<Case>> {
-    let scenes = schema_5::AFTER_THE_UPGRADE.iter().chain(schema_5::FURTHER);
-    scenes.map(alone)
-}
-
-/// A scene in a new cluster of schema 6.
-pub fn alone(scene: &Scene) -> Vec<Case> {
-    let mut log = schema_5::founded();
-    scene(&mut log);
-    founded_with(6, log.0)
-}
-
-/// What machines do has a stream of its own. A receiver from before the upgrade gets it too.
+/// What machines do has a stream of its own.
 fn journal(log: &mut Log) {
     let fetch = json!({"actor": "machine:m1", "action": "read", "kind": "secret", "key": "pin",
         "outcome": "done"});

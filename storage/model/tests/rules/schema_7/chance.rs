@@ -7,7 +7,7 @@ use super::{bmc, claims, jobs, machines, uses};
 use crate::rules::cases::Case;
 use crate::rules::chance::Chance;
 use crate::rules::schema_5::{HOUR, Log, MACHINES, founded, power};
-use crate::rules::{founded_with, schema_6};
+use crate::rules::schema_6;
 
 /// So many writes of schema 6, with those of schema 7 between them.
 pub fn mixed(seed: u64, length: usize) -> Vec<Case> {
@@ -27,7 +27,7 @@ pub fn mixed(seed: u64, length: usize) -> Vec<Case> {
             _ => {}
         }
     }
-    founded_with(7, log.0)
+    log.0
 }
 
 fn commands(chance: &mut Chance) -> Vec<Value> {

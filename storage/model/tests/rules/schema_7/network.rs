@@ -2,10 +2,10 @@
 
 use serde_json::{Value, json};
 
-use crate::rules::cases::{bind, client, delete, mac, put, uuid};
+use crate::rules::cases::{bind, client, delete, mac, member, put, uuid};
 use crate::rules::schema_5::blanks::{NODE, NOW};
 use crate::rules::schema_5::network::lab;
-use crate::rules::schema_5::{Log, hash, node, sealed, with};
+use crate::rules::schema_5::{Log, hash, sealed, with};
 use crate::rules::schema_6::rights::role;
 
 pub fn saw(machine: u8, step: Value) -> Value {
@@ -40,11 +40,10 @@ pub fn proxy_mode(log: &mut Log) {
 /// Nodes, machines and discovered machines have IPv6 addresses.
 pub fn ipv6(log: &mut Log) {
     let address = "2001:db8:77:0:5054:ff:fe00:1";
-    let member =
-        json!({"id": NODE, "version": "0.6.0", "max_schema": 7, "addresses6": ["2001:db8:77::11"]});
+    let update = json!({"id": NODE, "addresses6": ["2001:db8:77::11"]});
     log.send([
         subnet6(json!({"service_address": "2001:db8:77::10", "discovery": true})),
-        json!({"update_member": with(node("n1", "10.77.0.11"), member)}),
+        json!({"update_member": with(member("n1", "10.77.0.11"), update)}),
         subnet6(json!({"service_address": "2001:db8:77::11"})),
     ]);
     log.send(

@@ -125,7 +125,7 @@ pub fn restored(log: &mut Log) {
     lab(log);
     log.send([user("ann", "admin"), withdraw(&[4]), install(4, "deb")]);
     log.by("ann", claim("ci", 2, json!({"ttl_secs": 600})));
-    log.send([release(None, &[2]), protect(true), restore(7)]);
+    log.send([release(None, &[2]), protect(true), restore()]);
     log.after(600, claims::expire("ci", 600));
     log.send([json!({"power": "resume"})]);
     log.send(attempt(4, "done"));

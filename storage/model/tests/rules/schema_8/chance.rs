@@ -3,7 +3,7 @@
 
 use serde_json::{Value, json};
 
-use super::{claims, machines, network, power, with_nodes_of_schema_8};
+use super::{claims, machines, network, power};
 use crate::rules::cases::{Case, bind, client};
 use crate::rules::chance::Chance;
 use crate::rules::schema_5::power::{cancel, order, take};
@@ -21,7 +21,7 @@ pub fn mixed(seed: u64, length: usize) -> Vec<Case> {
             log.send(commands(chance));
         }
     }
-    with_nodes_of_schema_8(log.0)
+    log.0
 }
 
 fn commands(chance: &mut Chance) -> Vec<Value> {

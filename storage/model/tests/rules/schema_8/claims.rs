@@ -76,7 +76,7 @@ pub fn restored(log: &mut Log) {
     log.by("ann", claim("ci", 1, json!({})));
     log.by("bob", install(4, "deb"));
     log.send([
-        restore(8),
+        restore(),
         rebuild("ci", 1, json!({})),
         delete("user", "bob"),
         json!({"power": "resume"}),

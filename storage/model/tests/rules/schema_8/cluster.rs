@@ -3,14 +3,15 @@
 use muster_model::Sha256;
 use serde_json::{Value, json};
 
-use crate::rules::schema_5::{Log, hash, node, with};
+use crate::rules::cases;
+use crate::rules::schema_5::{Log, hash, with};
 use crate::rules::schema_7::restore;
 
-/// A node whose binary is 0.7.0's.
+/// A node with a key of its own.
 pub fn member(number: u8, more: Value) -> Value {
-    let plain = node(&format!("n{number}"), &format!("10.77.0.1{number}"));
-    let binary = json!({"version": "0.7.0", "max_schema": 8, "key_hash": hash(number)});
-    with(with(plain, binary), more)
+    let plain = cases::member(&format!("n{number}"), &format!("10.77.0.1{number}"));
+    let key = json!({"key_hash": hash(number)});
+    with(with(plain, key), more)
 }
 
 /// `trusted` is the certificates of the CAs, and `ids` are those of the keys for secrets.
@@ -62,9 +63,9 @@ pub fn keys(log: &mut Log) {
 
 /// A restore keeps the next CA only if it brings its key.
 pub fn restore_during_a_rotation(log: &mut Log) {
-    let mut with_key = restore(8);
+    let mut with_key = restore();
     with_key["refound"]["next_ca_key_sealed"] = "0d".into();
-    for restore in [restore(8), with_key] {
+    for restore in [restore(), with_key] {
         log.send([begin_rotation(0), restore, finish_rotation("NEXT")]);
     }
 }
@@ -75,7 +76,7 @@ pub fn rooms(log: &mut Log) {
         json!({"update_member": member(1, json!({"room": "a", "key_hash": hash(9)}))}),
         json!({"add_member": {"member": member(2, json!({"room": "b"}))}}),
         json!({"add_member": {"member": member(3, json!({"room": "c", "witness": true}))}}),
-        json!({"add_member": {"member": member(4, json!({"max_schema": 7}))}}),
+        json!({"add_member": {"member": member(4, json!({"max_schema": 8}))}}),
         json!({"remove_member": {"node": 1}}),
     ]);
 }
