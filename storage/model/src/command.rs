@@ -47,7 +47,7 @@ pub struct Proposal {
     pub request: RequestId,
     /// Who proposes it.
     pub actor: Actor,
-    /// Where the request of a user came from. Since schema 4.
+    /// Where the request of a user came from.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub origin: Option<Box<Origin>>,
     /// If set, the command is refused unless its object is at this revision.
@@ -55,10 +55,10 @@ pub struct Proposal {
     /// If set, a second copy of this proposal gets the outcome of the first one and changes nothing.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub remember: Option<Remember>,
-    /// The machines for which the request overrides the setting `protect_in_use`. Since schema 7.
+    /// The machines for which the request overrides the setting `protect_in_use`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub overridden: Vec<Uuid>,
-    /// Whether it brings back static addresses that a tenant has set. They then stay a tenant's. Since schema 9.
+    /// Whether it brings back static addresses that a tenant has set. They then stay a tenant's.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub tenant_network: bool,
     /// What to write.
@@ -145,7 +145,7 @@ pub enum Command {
         /// Whether this may create or replace the object.
         mode: PutMode,
     },
-    /// Writes an object that was merged from a file and from its stored version. Never ends an install. Since schema 3.
+    /// Writes an object that was merged from a file and from its stored version. Never ends an install.
     Apply {
         /// The complete object.
         object: Object,
@@ -158,7 +158,7 @@ pub enum Command {
         /// See [`Applied`](crate::Applied).
         #[serde(default, skip_serializing_if = "Option::is_none")]
         bootenv: Option<AppliedBootenv>,
-        /// See [`Applied`](crate::Applied). Since schema 6.
+        /// See [`Applied`](crate::Applied).
         #[serde(default, skip_serializing_if = "Option::is_none")]
         file: Option<String>,
         /// The set that is applied.
@@ -166,7 +166,7 @@ pub enum Command {
         set: SetName,
     },
     /// Deletes an object that is no longer in the files of a set. Refused if another set has it, or if it is a
-    /// machine that is in use. Since schema 3.
+    /// machine that is in use.
     Prune {
         /// Its kind.
         kind: ObjectKind,
@@ -175,7 +175,7 @@ pub enum Command {
         /// The set.
         set: SetName,
     },
-    /// Takes an object out of a set. The object stays as it is. Since schema 3.
+    /// Takes an object out of a set. The object stays as it is.
     LeaveSet {
         /// Its kind.
         kind: ObjectKind,
@@ -184,7 +184,7 @@ pub enum Command {
         /// The set.
         set: SetName,
     },
-    /// Takes all objects out of a set. They stay as they are. Since schema 3.
+    /// Takes all objects out of a set. They stay as they are.
     ForgetSet {
         /// The set.
         set: SetName,
@@ -206,7 +206,7 @@ pub enum Command {
         revision: Revision,
     },
     /// Changes nothing, but is refused unless a machine has this lock, or is
-    /// not locked if `lock` is absent. Since schema 3.
+    /// not locked if `lock` is absent.
     ExpectLock {
         /// The machine.
         machine: Uuid,
@@ -227,7 +227,7 @@ pub enum Command {
         address: Ipv4Addr,
         /// When the node received the release, by the cluster's time. The command is refused if the
         /// lease was written later, or if more than [`Command::RELEASE_MS`] have passed: the client
-        /// may have got the address again. Since schema 2.
+        /// may have got the address again.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         sent: Option<Timestamp>,
     },
@@ -257,7 +257,7 @@ pub enum Command {
         /// Every member, learners included, has applied the log up to this revision.
         applied_by_all: Revision,
         /// The addresses to free. The others stay held, because a member may have confirmed them to a client. If
-        /// absent, all addresses that were released up to `applied_by_all`. Since schema 3.
+        /// absent, all addresses that were released up to `applied_by_all`.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         only: Option<Vec<Ipv4Addr>>,
     },
@@ -281,12 +281,12 @@ pub enum Command {
     },
     /// Updates what a node says about itself: address, ports, version, identifiers.
     UpdateMember(Box<Member>),
-    /// A person confirms that a removed node is off, and serves no reservations any more. Since schema 8.
+    /// A person confirms that a removed node is off, and serves no reservations any more.
     ConfirmNodeOff {
         /// The id that it had.
         node: NodeId,
     },
-    /// Frees the addresses of changed reservations for other clients. Since schema 8.
+    /// Frees the addresses of changed reservations for other clients.
     UnblockAddresses {
         /// Every member has had this revision on disk for longer than a lease without a quorum lasts.
         through: Revision,
@@ -375,7 +375,7 @@ pub enum Command {
         /// The machine.
         machine: Uuid,
     },
-    /// Sets some labels of a machine and removes others. All other labels stay as they are. Since schema 2.
+    /// Sets some labels of a machine and removes others. All other labels stay as they are.
     LabelMachine {
         /// The machine.
         machine: Uuid,
@@ -399,23 +399,23 @@ pub enum Command {
         /// The leader.
         node: NodeId,
     },
-    /// Stores the architecture that the firmware or loader of a machine says. Since schema 3.
+    /// Stores the architecture that the firmware or loader of a machine says.
     SawArch {
         /// The machine. If it does not exist, nothing is stored.
         machine: Uuid,
         /// Its architecture.
         arch: Arch,
     },
-    /// Stores the address that a client took from another DHCP server. Since schema 7.
+    /// Stores the address that a client took from another DHCP server.
     SawExternalLease {
         /// The node that saw the request.
         node: NodeId,
         /// The client and its address.
         lease: ExternalLease,
     },
-    /// Gives a machine another name. It cannot be part of a `Many`. Since schema 7.
+    /// Gives a machine another name. It cannot be part of a `Many`.
     RenameMachine(Box<MachineRename>),
-    /// Revokes one token. Since schema 4, like all that follow.
+    /// Revokes one token.
     RevokeToken {
         /// Its hash.
         hash: Sha256,
@@ -451,7 +451,7 @@ pub enum Command {
     /// Stores how far a receiver of the journal has come.
     Delivered(Delivery),
     /// Sets the cluster's time back, because it is ahead of real time. Leases and tokens keep the time that they have
-    /// left. Only an administrator orders this. Since schema 5, like all that follow.
+    /// left. Only an administrator orders this.
     SetTimeBack {
         /// The time on which the clocks of a majority of the members agree.
         to: Timestamp,
@@ -469,11 +469,11 @@ pub enum Command {
         /// At most [`OldLease::AT_ONCE_MAX`].
         leases: Vec<OldLease>,
     },
-    /// A write about machines in pools. Since schema 6.
+    /// A write about machines in pools.
     Claim(Box<ClaimCommand>),
-    /// A write about maintenance, retirement or a deleted machine. Since schema 8.
+    /// A write about maintenance, retirement or a deleted machine.
     Lifecycle(Box<LifecycleCommand>),
-    /// Replaces the members' key or the CA. Since schema 8.
+    /// Replaces the members' key or the CA.
     Keys(Box<KeyCommand>),
 }
 
@@ -540,7 +540,7 @@ pub struct Refounding {
     pub cluster_id: Uuid,
     /// The private key of the authority, encrypted with the new cluster's key.
     pub ca_key_sealed: Octets,
-    /// That of the next authority, during a rotation. Since schema 8.
+    /// That of the next authority, during a rotation.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub next_ca_key_sealed: Option<Octets>,
     /// The keyring, encrypted with the same key.
@@ -604,7 +604,7 @@ pub struct Traits {
     /// The address of the relay, `giaddr`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub giaddr: Option<Ipv4Addr>,
-    /// The codes of iPXE's sub-options in option 175. Since schema 7.
+    /// The codes of iPXE's sub-options in option 175.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub ipxe_features: Vec<u8>,
 }
@@ -626,7 +626,7 @@ pub struct Bind {
     pub address: Ipv4Addr,
     /// The node that answers the request.
     pub node: NodeId,
-    /// Tells a late copy of a request from a new one. Since schema 5.
+    /// Tells a late copy of a request from a new one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub sent: Option<Sent>,
 }

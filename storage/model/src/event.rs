@@ -72,9 +72,9 @@ pub enum Subject {
     Alert(Alert),
     /// The schema of the cluster.
     Schema(u16),
-    /// A step of the boot of a machine. Since schema 3.
+    /// A step of the boot of a machine.
     Step(BootStep),
-    /// The power of a machine. Since schema 5, like all that follow.
+    /// The power of a machine.
     Power(Box<Power>),
     /// The discovered machine with this MAC.
     Discovered(Mac),
@@ -84,9 +84,9 @@ pub enum Subject {
     Job(JobStatus),
     /// One machine in a job.
     Run(RunChange),
-    /// A machine in a pool. Since schema 6.
+    /// A machine in a pool.
     Pooled(Box<Pooled>),
-    /// The maintenance or the retirement of a machine. Since schema 8.
+    /// The maintenance or the retirement of a machine.
     Lifecycle(Box<Lifecycle>),
 }
 

@@ -1,5 +1,5 @@
 //! The small languages in workflows: conditions, selectors and placeholders. Rules depend on them, so they change only
-//! with a schema. Since schema 6.
+//! with a schema.
 
 mod lexer;
 mod placeholders;
@@ -8,7 +8,8 @@ mod value_pattern;
 mod when;
 
 pub use placeholders::{check_placeholders, fill_in};
-pub use selector::{LabelTest, LabelValue, Selector, SelectorSyntax, Term};
+pub(crate) use selector::{FORMS, is_label_name};
+pub use selector::{LabelTest, LabelValue, Selector, Term};
 pub use value_pattern::ValuePattern;
 pub use when::{When, outputs_in};
 

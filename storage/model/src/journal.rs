@@ -1,4 +1,4 @@
-//! The journal: who did what, and who had which address. Since schema 4.
+//! The journal: who did what, and who had which address.
 //!
 //! It consists of streams. The entries of a stream are numbered from 1, and each has the digest of the one before. The
 //! newest ones, the tail, are rows of the state. Older ones are in sealed files, of which the state has one row each.
@@ -19,7 +19,7 @@ use crate::{Actor, ClientKey, LeaseState, Mac, Object, Octets, Revision, Sha256,
 #[serde(rename_all = "snake_case")]
 pub enum Stream {
     /// The part of the audit record that grows with the number of machines: what each does in a job, and which secrets
-    /// it fetches. Within one revision it comes first, because a job ends after its machines. Since schema 6.
+    /// it fetches. Within one revision it comes first, because a job ends after its machines.
     Machines,
     /// The audit record: what was done. It is also the history of objects.
     Audit,
@@ -142,16 +142,16 @@ pub struct Act {
     /// The thing after the act, or before it if it was deleted. It has no secrets.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub subject: Option<Box<Subject>>,
-    /// The params of an order, without the values of secure ones. Since schema 6.
+    /// The params of an order, without the values of secure ones.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub params: BTreeMap<String, Value>,
-    /// Whether a tenant has set the static addresses of the object. Since schema 9.
+    /// Whether a tenant has set the static addresses of the object.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub tenant_network: bool,
 }
 
 impl Act {
-    /// Ends the detail of a provider's session whose sign-on has an entry of its own. Since schema 6 all have.
+    /// Ends the detail of a provider's session whose sign-on has an entry of its own. Only old entries lack it.
     pub const OF_SIGN_ON: &str = ", from a sign-on";
 
     /// An act that was done, with nothing more to say about it.

@@ -12,8 +12,6 @@ mod validation;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use crate::schema;
-
 pub use assignment::GroupDisks;
 pub use plan::{DiskSelector, GroupPlan, PartitionPlan, PartitionRole, StoragePlan, VolumePlan};
 pub use size::{PlannedSize, VolumeSize};
@@ -114,7 +112,7 @@ impl StorageLayout {
     /// As [`StorageLayout::read`] for a value that is being written, which must also keep the limits of newer versions.
     pub fn check(value: &Value) -> Result<(), Vec<String>> {
         // Without `install-disk` there may be no plan yet. The request of an install checks it again.
-        let plan = Self::read(value)?.and_then(|layout| layout.plan(None, schema::CURRENT).ok());
+        let plan = Self::read(value)?.and_then(|layout| layout.plan(None).ok());
         plan.map_or(Ok(()), |plan| plan.within_limits().map(drop))
     }
 

@@ -29,10 +29,7 @@ pub use command::{
 pub use compat::{Feature, KEPT_BY_PUT, stored_texts};
 pub use cost::cost;
 pub use event::Change;
-pub use expression::{
-    LabelTest, LabelValue, Selector, SelectorSyntax, Term, ValuePattern, check_placeholders,
-    outputs_in,
-};
+pub use expression::{LabelTest, LabelValue, Selector, Term, ValuePattern, outputs_in};
 pub use iso_paths::{iso_path, machine_of_iso_path};
 pub use kinds::{
     Artifact, ArtifactSettings, AtOnce, BootFiles, Bootenv, Certificate, ConflictDetection,
@@ -49,14 +46,14 @@ pub use records::{
     AgentHost, AgentProcess, Agents, Alert, AlertKind, Applied, AppliedBootenv, AppliedField,
     AppliedFields, Attempt, BIOS_PARAM, Batch, BiosSettings, Block, BmcCause, BmcChange,
     BmcIdentity, BmcProblem, BootReport, BootStep, CONFIRM_INSTALL, ChangeNote, Choice,
-    ClaimCreation, ClaimExpiry, Cleanup, ClientKey, Credential, DISKLESS_HOST_KEY, Delegation,
-    DeletedMachine, Discovered, DiscoveryReport, Disk, DiskChoice, DiskContents, DiskState,
-    DiskUnlock, DisklessBoot, DisklessReport, DriveMedia, Ended, ExternalLease, FACTS_MAX, Fact,
-    Failure, FirmwareInventory, FirmwareUpdate, FirmwareVersion, FormerMark, Handover, Hardware,
-    HardwareChange, HardwareHealth, HealthLevel, HealthReading, HealthReport, INSTALL_DISK,
-    Identifier, Install, InstallDisks, InstallPhase, InstalledMedium, Inventory, Job, JobPhase,
-    JobStatus, JobStep, JoinToken, KeptPassword, Lease, LeaseRule, LeaseState, Lifecycle, Lock,
-    Log, LoginOutcome, MachineClaim, Mark, MarkSelection, Member, MemoryModule, NetworkCard,
+    ChooseDisks, ClaimCreation, ClaimExpiry, Cleanup, ClientKey, Credential, DISKLESS_HOST_KEY,
+    Delegation, DeletedMachine, Discovered, DiscoveryReport, Disk, DiskChoice, DiskContents,
+    DiskState, DiskUnlock, DisklessBoot, DisklessReport, DriveMedia, Ended, ExternalLease,
+    FACTS_MAX, Fact, Failure, FirmwareInventory, FirmwareUpdate, FirmwareVersion, FormerMark,
+    Handover, Hardware, HardwareChange, HardwareHealth, HealthLevel, HealthReading, HealthReport,
+    INSTALL_DISK, Identifier, Install, InstallDisks, InstallPhase, InstalledMedium, Inventory, Job,
+    JobPhase, JobStatus, JobStep, JoinToken, KeptPassword, Lease, LeaseRule, LeaseState, Lifecycle,
+    Lock, Log, LoginOutcome, MachineClaim, Mark, MarkSelection, Member, MemoryModule, NetworkCard,
     NextAction, Output, OutputValue, Part, PoolExit, PoolPhase, Pooled, Power, PowerAction,
     PowerOrder, PowerPhase, PowerState, PowerStep, ProviderKeys, RAID_PARAM, RaidChange,
     RaidDrives, RaidVolume, Reading, Record, RefusedLogins, ReturnedFile, Run, RunChange, RunPhase,

@@ -1,7 +1,7 @@
 //! Gives the spellings that netplan allows one form, so that schemas and templates need to know only that one.
 //!
 //! The stored value stays as it was written. What cannot be read stays as it is, and its schema refuses it.
-//! Since schema 8, DHCP takes bonds and static addresses from the result, so reading these differently needs a schema.
+//! DHCP takes bonds and static addresses from the result, so reading these differently needs a schema.
 
 mod declared;
 mod omission;

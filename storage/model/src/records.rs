@@ -49,11 +49,11 @@ pub use discovery::{
 };
 pub use disk_states::{DiskContents, DiskState, DiskUnlock, InstallDisks, InstalledMedium};
 pub use diskless::{DISKLESS_HOST_KEY, DisklessBoot, DisklessReport};
-pub(crate) use hardware::listed_serials;
 pub use hardware::{
-    Disk, DiskChoice, Hardware, INSTALL_DISK, Mark, MemoryModule, NetworkCard, Part, printable,
-    real_serial, real_uuid,
+    ChooseDisks, Disk, DiskChoice, Hardware, INSTALL_DISK, Mark, MemoryModule, NetworkCard, Part,
+    printable, real_serial, real_uuid,
 };
+pub(crate) use hardware::{HardwareMarks, listed_serials};
 pub use health::{
     FirmwareInventory, FirmwareVersion, HardwareHealth, HealthLevel, HealthReading, HealthReport,
 };

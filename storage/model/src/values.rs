@@ -6,7 +6,6 @@ mod bmc;
 mod bmc_ssh;
 mod class;
 mod compact_map;
-mod eui64;
 mod ids;
 mod loaders;
 mod mac_pattern;
@@ -20,11 +19,10 @@ pub use bmc::{Bmc, BmcAddress, BmcHost, BmcProtocol};
 pub use bmc_ssh::BmcSsh;
 pub use class::{Class, Condition};
 pub use compact_map::CompactMap;
-pub use ids::{
-    BadMac, BadSha256, Mac, NodeId, Octets, Revision, Sha256, TextOctets, Timestamp, parse_uuid,
-};
+pub use ids::{NodeId, Octets, Revision, TextOctets, Timestamp};
 pub use loaders::{BadLoader, BadLoaders, LOADER_NAME_MAX, Loader, Loaders, LocalBoot, Platform};
 pub use mac_pattern::{BadMacPattern, MacPattern};
+pub use muster_agent_protocol::{BadMac, BadSha256, Mac, Sha256, parse_uuid};
 pub use next_server::NextServer;
 pub use pool::{BadPool, Pool};
 pub use shared_name::SharedName;

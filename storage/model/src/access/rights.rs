@@ -7,18 +7,8 @@ use super::rule::{Rule, Verb};
 use super::target::{Part, Scope, Target};
 use super::{ADMIN, JOBS};
 use crate::{
-    Feature, Listed as _, Machine, Object, ObjectKind, Provider, Record, Role, Sha256, State,
-    Token, User,
+    Listed as _, Machine, Object, ObjectKind, Provider, Record, Role, Sha256, State, Token, User,
 };
-
-/// What users other than `admin` may do until an upgrade is finalized.
-static BEFORE_ROLES: LazyLock<[Rule; 2]> = LazyLock::new(|| {
-    let site = "settings content params profiles templates artifacts media bootenvs machines subnets reservations leases";
-    [
-        Rule::new(&[Verb::Admin], site),
-        Rule::new(&[Verb::Read], "*"),
-    ]
-});
 
 static EVERYTHING: LazyLock<[Rule; 1]> = LazyLock::new(|| [Rule::new(&[Verb::Admin], "*")]);
 
@@ -136,11 +126,7 @@ impl Rights {
     /// The rights of a user. None if the user does not exist or is disabled.
     pub fn of_user(state: &State, name: &str) -> Option<Self> {
         let user = state.user(name).filter(|user| !user.disabled)?;
-        let of_user = match (state.supports(Feature::Roles), name) {
-            (true, _) => Rules::of_roles(state, state.roles_of(user)),
-            (false, ADMIN) => Rules::fixed(&*EVERYTHING),
-            (false, _) => Rules::fixed(&*BEFORE_ROLES),
-        };
+        let of_user = Rules::of_roles(state, state.roles_of(user));
         Some(Self {
             user: name.to_owned(),
             held: holdings(state, name, &of_user),

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use super::target::{Labels, Part, Scope, Target};
 use crate::rules::{against_labels, invalid};
 use crate::wildcard::matches;
-use crate::{Feature, ObjectKind, PowerAction, Rejection};
+use crate::{ObjectKind, PowerAction, Rejection};
 
 /// What somebody does.
 #[derive(
@@ -159,7 +159,7 @@ impl Rule {
         }
     }
 
-    pub(super) fn allows(&self, verb: Verb, target: &Target<'_>) -> bool {
+    pub(crate) fn allows(&self, verb: Verb, target: &Target<'_>) -> bool {
         self.grants(verb, target.scope)
             && (self.is_about(target.scope) || self.reads_as_subnet(verb, target.scope))
             && (target.key == Part::Any || self.selects(target.labels))
@@ -243,8 +243,8 @@ impl Rule {
             })
     }
 
-    /// The reasons not to write this rule. `at` is its place in the role, and `schema` that of the cluster.
-    pub(crate) fn against(&self, at: &str, schema: u16) -> Vec<Rejection> {
+    /// The reasons not to write this rule. `at` is its place in the role.
+    pub(crate) fn against(&self, at: &str) -> Vec<Rejection> {
         let mut found = Vec::new();
         let mut refuse =
             |field: &str, problem: &str| found.push(invalid(&format!("{at}.{field}"), problem));
@@ -260,20 +260,7 @@ impl Rule {
                 refuse(field, &format!("must have 1 to {ITEMS_MAX} items"));
             }
         }
-        // Nodes of 0.3.0 do not know these kinds, and all nodes must decide the same.
-        let is_known = |word: &str| match Scope::named(word) {
-            Some(Scope::Objects(
-                ObjectKind::DiscoveryRule
-                | ObjectKind::Expected
-                | ObjectKind::Task
-                | ObjectKind::Workflow
-                | ObjectKind::Zone,
-            )) => Feature::Jobs.is_in(schema),
-            Some(Scope::POOLS) => Feature::Pools.is_in(schema),
-            Some(Scope::Objects(ObjectKind::Subnet6)) => Feature::Ipv6.is_in(schema),
-            Some(Scope::Objects(ObjectKind::PowerDriver)) => Feature::PowerDrivers.is_in(schema),
-            other => other.is_some() || word == "*",
-        };
+        let is_known = |word: &str| word == "*" || Scope::named(word).is_some();
         for word in self.kinds.iter().filter(|word| !is_known(word)) {
             refuse(
                 "kinds",

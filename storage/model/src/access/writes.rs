@@ -16,7 +16,7 @@ use uuid::Uuid;
 use super::dependents::Dependents;
 use super::{Part, Rights, Scope, Target, Verb};
 use crate::command::{DiscoveryCommand, PowerCommand, PutMode};
-use crate::{BmcChange, Command, Feature, Mac, Machine, Object, ObjectKind, Reference, State};
+use crate::{BmcChange, Command, Mac, Machine, Object, ObjectKind, Reference, State};
 
 /// Why something is not allowed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -142,11 +142,6 @@ impl<'a> Check<'a> {
                 ..
             } => rights.require(Verb::Admin, &Target::all(Scope::Cluster)),
             Command::Put { object, mode } => self.put(object, *mode),
-            // A site's file may list its users.
-            Command::Apply {
-                object: Object::User(user),
-                ..
-            } if !state.supports(Feature::Roles) && state.user(&user.name) == Some(user) => Ok(()),
             Command::Apply { object, .. } => {
                 self.put(&state.merged(object, rights.user()), PutMode::Apply)?;
                 // The cluster remembers the fields, and the next apply may take any of them back.

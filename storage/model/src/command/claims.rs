@@ -1,4 +1,4 @@
-//! The commands about machines in pools. Since schema 6.
+//! The commands about machines in pools.
 
 use std::collections::BTreeMap;
 
@@ -32,11 +32,11 @@ pub enum ClaimCommand {
         machines: Vec<Uuid>,
         /// If set, machines that are not this holder's are left alone.
         holder: Option<String>,
-        /// If set, machines that the claim with this id does not hold are left alone. Since schema 7.
+        /// If set, machines that the claim with this id does not hold are left alone.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         claim: Option<Revision>,
     },
-    /// Ends the creation of a claim, so that no other one takes it over. Refused if that has happened. Since schema 7.
+    /// Ends the creation of a claim, so that no other one takes it over. Refused if that has happened.
     Finish {
         /// Its holder.
         holder: String,
@@ -56,7 +56,7 @@ pub enum ClaimCommand {
         /// All of its secrets.
         sealed: BTreeMap<String, Sealed>,
     },
-    /// Sets when a claim expires. Since schema 7, as are the next commands.
+    /// Sets when a claim expires.
     Extend {
         /// Its holder.
         holder: String,
@@ -98,7 +98,7 @@ pub enum ClaimCommand {
         /// The encrypted values of those params.
         sealed: BTreeMap<String, Sealed>,
     },
-    /// Gives a claim new inputs, and installs its machines again. Since schema 8.
+    /// Gives a claim new inputs, and installs its machines again.
     Rebuild(RebuildOrder),
 }
 
@@ -150,10 +150,10 @@ pub struct ClaimOrder {
     pub params: BTreeMap<String, Value>,
     /// Those of them that are secret.
     pub sealed: BTreeMap<String, Sealed>,
-    /// If set, the holder must have no claim on the pool, or an unfinished one with the same inputs. Since schema 7.
+    /// If set, the holder must have no claim on the pool, or an unfinished one with the same inputs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub creation: Option<ClaimCreation>,
-    /// The lifetime of a new claim, instead of that of its pool. Since schema 7.
+    /// The lifetime of a new claim, instead of that of its pool.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ttl_secs: Option<u64>,
 }

@@ -1,4 +1,4 @@
-//! The commands about jobs and agents. Since schema 5.
+//! The commands about jobs and agents.
 
 use std::collections::BTreeMap;
 
@@ -26,7 +26,7 @@ pub enum JobCommand {
         /// Only these machines. Empty for all that it fits.
         machines: Vec<Uuid>,
     },
-    /// Deletes a job that has ended, with its logs. Since schema 6.
+    /// Deletes a job that has ended, with its logs.
     Delete {
         /// The job.
         job: u64,
@@ -41,7 +41,7 @@ pub enum JobCommand {
         step: usize,
         /// The agent.
         by: AgentProcess,
-        /// The machine of that agent, if it does the step for another. Since schema 6.
+        /// The machine of that agent, if it does the step for another.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         delegate: Option<Uuid>,
     },
@@ -53,7 +53,7 @@ pub enum JobCommand {
         start: Option<Revision>,
         /// The agent.
         by: AgentProcess,
-        /// The machine of that agent, if it does the step for another. Since schema 6.
+        /// The machine of that agent, if it does the step for another.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         delegate: Option<Uuid>,
     },
@@ -77,7 +77,7 @@ pub enum JobCommand {
         /// The digest of the secret that the agent has chosen.
         secret: Sha256,
     },
-    /// Binds the credential of the system of a machine to its host, as that is now. Since schema 6.
+    /// Binds the credential of the system of a machine to its host, as that is now.
     Bind {
         /// The machine.
         machine: Uuid,
@@ -91,7 +91,7 @@ pub enum JobCommand {
         /// The machine.
         machine: Uuid,
     },
-    /// Stores a secret of an open job under a new key. Since schema 9.
+    /// Stores a secret of an open job under a new key.
     Reseal(ResealedJobSecret),
 }
 
@@ -131,7 +131,7 @@ pub struct JobOrder {
     pub power: bool,
     /// The disks that a person has seen and agreed to, by the name of their machine.
     pub disks: BTreeMap<String, Vec<String>>,
-    /// A task that is no object. The job runs this one. Since schema 6.
+    /// A task that is no object. The job runs this one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub task: Option<Box<Task>>,
     /// See [`Job::hides_reservations`](crate::Job::hides_reservations).
@@ -171,7 +171,7 @@ pub enum Admission {
     Install(Attempt),
     /// That of another boot.
     Boot,
-    /// That of a diskless OS, by its end. Since schema 9.
+    /// That of a diskless OS, by its end.
     Diskless(crate::Timestamp),
 }
 
@@ -208,7 +208,7 @@ pub struct StepReport {
     pub sealed: BTreeMap<String, Sealed>,
     /// The output that becomes its controller.
     pub bmc: Option<Bmc>,
-    /// The files that it has sent back. Since schema 6.
+    /// The files that it has sent back.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub files: Vec<ReturnedFile>,
 }

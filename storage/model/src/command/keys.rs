@@ -1,4 +1,4 @@
-//! The commands that replace the keyring and the CA (ADR 49). Since schema 8.
+//! The commands that replace the keyring and the CA (ADR 49).
 
 use serde::{Deserialize, Serialize};
 
@@ -29,7 +29,7 @@ pub enum KeyCommand {
         pem: String,
         /// Its private key.
         key_sealed: Octets,
-        /// See [`NextAuthority::succession`](crate::state::NextAuthority::succession). Since schema 9.
+        /// See [`NextAuthority::succession`](crate::state::NextAuthority::succession).
         #[serde(default, skip_serializing_if = "String::is_empty")]
         succession: String,
     },
@@ -40,7 +40,7 @@ pub enum KeyCommand {
     },
     /// Drops the second CA.
     CancelCaRotation,
-    /// Notes a complete backup, which has the present keys unless they have changed since. Since schema 9.
+    /// Notes a complete backup, which has the present keys unless they have changed since.
     NoteBackup {
         /// The revision of the state in the backup.
         revision: Revision,

@@ -1,4 +1,4 @@
-//! The commands about maintenance, retirement and deleted machines. Since schema 8.
+//! The commands about maintenance, retirement and deleted machines.
 
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
@@ -45,7 +45,7 @@ pub enum LifecycleCommand {
     },
     /// Encrypts the secrets of a deleted machine with a newer key. Nothing changes if they are gone.
     ResealSecrets(Box<DeletedMachine>),
-    /// Stores the public SSH host keys of the OS that an install has written. Since schema 9.
+    /// Stores the public SSH host keys of the OS that an install has written.
     ReportHostKeys {
         /// The machine.
         machine: Uuid,
@@ -54,7 +54,7 @@ pub enum LifecycleCommand {
         /// Each as its type and its data.
         keys: Vec<String>,
     },
-    /// Stores how a diskless boot has ended. Since schema 9.
+    /// Stores how a diskless boot has ended.
     ReportDisklessBoot {
         /// The machine.
         machine: Uuid,
@@ -63,7 +63,7 @@ pub enum LifecycleCommand {
         /// The node that has got the report.
         node: NodeId,
     },
-    /// Gives a diskless machine its private SSH host key, unless it has one. Since schema 9.
+    /// Gives a diskless machine its private SSH host key, unless it has one.
     KeepHostKey {
         /// The name of the machine, for which the key is encrypted.
         name: String,

@@ -1,4 +1,4 @@
-//! The commands about the power and the discovery of machines. Since schema 5.
+//! The commands about the power and the discovery of machines.
 
 use std::collections::BTreeMap;
 
@@ -50,7 +50,7 @@ pub enum PowerCommand {
     },
     /// Stores what has changed at controllers.
     Saw(Vec<Reading>),
-    /// Stores changes of hardware health and firmware. Since schema 7.
+    /// Stores changes of hardware health and firmware.
     SawHealth {
         /// The node that has asked the BMCs.
         node: NodeId,
@@ -64,7 +64,7 @@ pub enum PowerCommand {
     },
     /// Lets a cluster that was restored act on machines again.
     Resume,
-    /// Orders a power action that changes more than the power. Since schema 7, as are the next two.
+    /// Orders a power action that changes more than the power.
     Change {
         /// The machine.
         machine: Uuid,
@@ -80,7 +80,7 @@ pub enum PowerCommand {
         /// What it has learned.
         note: ChangeNote,
     },
-    /// A node asks for the turn to send a step of a clean-up. Since schema 8, as is the next command.
+    /// A node asks for the turn to send a step of a clean-up.
     TakeForCleanup {
         /// The node, with the revision of the action that is cleaned up.
         by: Claimant,
@@ -99,7 +99,7 @@ pub enum PowerCommand {
         /// The machine.
         machine: Uuid,
     },
-    /// Lets one node log in to a BMC that has refused logins. Since schema 9, as are the next two.
+    /// Lets one node log in to a BMC that has refused logins.
     ReserveLogins {
         /// The machine.
         machine: Uuid,
@@ -190,7 +190,7 @@ pub enum DiscoveryCommand {
     },
     /// Forgets the machines that have not been seen for long. The leader proposes this by itself.
     Expire,
-    /// Forgets former marks, so that they take no memory and recognise no machine. Since schema 7.
+    /// Forgets former marks, so that they take no memory and recognise no machine.
     ForgetMarks {
         /// Which ones.
         selection: MarkSelection,

@@ -44,9 +44,9 @@ pub enum Effect {
     Install(Box<Install>),
     /// A callback with a token was stored.
     Reported(TokenUse),
-    /// The job with this number was ordered. Since schema 5.
+    /// The job with this number was ordered.
     Job(u64),
-    /// All machines of a claim, or those of a release. Since schema 6.
+    /// All machines of a claim, or those of a release.
     Claimed(Vec<Uuid>),
 }
 
@@ -164,10 +164,10 @@ pub enum Rejection {
     /// The user or the token was taken back while the write was on its way.
     #[error("the user or the token is no longer valid")]
     Revoked,
-    /// A pool has too few free machines that fit a claim; the text says why. Since schema 6.
+    /// A pool has too few free machines that fit a claim; the text says why.
     #[error("{0}")]
     NoMachines(String),
-    /// The command would harm a machine that is in use, and the site protects those. Since schema 7.
+    /// The command would harm a machine that is in use, and the site protects those.
     #[error("machine `{machine}` is in use, and the setting `protect_in_use` is on")]
     Protected {
         /// The name of the first such machine.

@@ -3,30 +3,20 @@
 //! The command line, the API and workflows all read selectors here.
 
 mod parse;
-mod schema_6;
 
 use std::collections::BTreeMap;
 
 use super::ValuePattern;
+use crate::Machine;
 use crate::rules::against_labels;
-use crate::{Feature, Machine};
 
-const FORMS: &str =
+pub(crate) const FORMS: &str =
     "write NAME, !NAME, NAME=VALUE, NAME!=VALUE, NAME in (A, B) or NAME notin (A, B)";
 
 /// A selector that was read. All of its terms must hold.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Selector {
-    terms: Vec<Term>,
-}
-
-/// The rules by which a workflow or a task reads its selectors.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum SelectorSyntax {
-    /// Those of schema 6, which have no ranges.
-    Former,
-    /// Those of the command line and the API.
-    Common,
+    pub(crate) terms: Vec<Term>,
 }
 
 /// What a selector asks of one label.
@@ -67,11 +57,8 @@ impl Selector {
     }
 
     /// Reads a selector of a workflow or a task, after its placeholders were filled in.
-    pub fn of_workflow(text: &str, syntax: SelectorSyntax) -> Result<Self, String> {
-        match syntax {
-            SelectorSyntax::Former => schema_6::parse(text),
-            SelectorSyntax::Common => parse::selector(text, parse::Reader::Workflow),
-        }
+    pub fn of_workflow(text: &str) -> Result<Self, String> {
+        parse::selector(text, parse::Reader::Workflow)
     }
 
     /// Its terms.
@@ -82,16 +69,6 @@ impl Selector {
     /// Whether a selector of a workflow chooses this machine.
     pub fn fits(&self, machine: &Machine) -> bool {
         self.terms.iter().all(|term| term.fits(machine))
-    }
-}
-
-impl SelectorSyntax {
-    /// The rules for new workflows and jobs in a cluster with this schema.
-    pub fn of_schema(schema: u16) -> Self {
-        match Feature::CommonSelectors.is_in(schema) {
-            true => Self::Common,
-            false => Self::Former,
-        }
     }
 }
 
@@ -110,7 +87,7 @@ impl Term {
 }
 
 impl LabelValue {
-    fn literal(text: &str) -> Self {
+    pub(crate) fn literal(text: &str) -> Self {
         Self {
             text: text.to_owned(),
             pattern: None,
@@ -123,6 +100,6 @@ impl LabelValue {
     }
 }
 
-fn is_label_name(name: &str) -> bool {
+pub(crate) fn is_label_name(name: &str) -> bool {
     against_labels(&BTreeMap::from([(name.to_owned(), String::new())])).is_empty()
 }

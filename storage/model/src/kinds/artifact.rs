@@ -2,7 +2,6 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{HelpGroup, Kind};
-use crate::Feature;
 use crate::command::Rejection;
 use crate::state::State;
 use crate::values::Sha256;
@@ -41,11 +40,8 @@ impl Kind for Artifact {
     }
 
     fn against(&self, state: &State) -> Vec<Rejection> {
-        // The limits are for new files. A stored file can get another description whatever the limits are now. Since
-        // schema 3.
-        let known = state
-            .artifact(&self.path)
-            .filter(|_| state.supports(Feature::ObjectChecks));
+        // The limits are for new files. A stored file can get another description whatever the limits are now.
+        let known = state.artifact(&self.path);
         if known.is_some_and(|known| known.sha256 == self.sha256 && known.size == self.size) {
             return Vec::new();
         }

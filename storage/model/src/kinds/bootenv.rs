@@ -7,7 +7,7 @@ use super::{HelpGroup, Kind, ObjectKind, Reference};
 use crate::command::Rejection;
 use crate::compat::kept_by_put;
 use crate::rules::{check_name, invalid};
-use crate::state::State;
+use crate::state::{State, no_medium};
 
 /// The bootenv that boots a machine's own disk. It is built in.
 pub const LOCAL: &str = "local";
@@ -257,7 +257,7 @@ impl Kind for Bootenv {
             .system
             .iter()
             .filter(|it| state.media_of(it).next().is_none());
-        problems.extend(lacking.map(|system| state.no_medium(system, None)));
+        problems.extend(lacking.map(|system| no_medium(system, None)));
         problems
     }
 

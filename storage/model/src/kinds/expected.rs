@@ -5,6 +5,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::{HelpGroup, Kind, Machine, ObjectKind, Reference, SecretField};
+use crate::Mark;
 use crate::command::Rejection;
 use crate::records::Sealed;
 use crate::rules::invalid;
@@ -95,7 +96,7 @@ impl Kind for Expected {
             ..self.machine()
         };
         let mut found = machine.against(state);
-        if state.mark_of_serial(&self.serial).is_none() {
+        if Mark::of_real_serial(&self.serial).is_none() {
             let problem = format!(
                 "`{}` is what many machines have in place of a serial",
                 self.serial

@@ -84,11 +84,10 @@ impl Machine {
     }
 
     /// Says that it has no controller, and how to name one.
-    pub fn lacks_bmc(&self, state: &State) -> String {
+    pub fn lacks_bmc(&self) -> String {
         format!(
-            "machine `{0}` has no {1}; run `muster machines bmc set {0} --address HOST --user USER --password-file FILE`",
-            self.name,
-            state.bmc_word()
+            "machine `{0}` has no BMC; run `muster machines bmc set {0} --address HOST --user USER --password-file FILE`",
+            self.name
         )
     }
 
@@ -220,7 +219,7 @@ impl Kind for Machine {
                 .then(|| invalid("name", "a machine's name must not be a MAC or a UUID")),
             name.contains('/')
                 .then(|| invalid("name", "a machine's name must not contain `/`")),
-            (self.macs.is_empty() && !state.may_lack_macs(self))
+            (self.macs.is_empty() && !self.has_real_bmc())
                 .then(|| invalid("macs", "a machine needs at least one MAC")),
         ];
         let cards = self.macs.iter().filter_map(|mac| {

@@ -7,7 +7,7 @@ use crate::compat::kept_by_put;
 use crate::expression::Selector;
 use crate::rules::{check_name, invalid};
 use crate::state::State;
-use crate::{Actor, ClaimExpiry, Machine, MachineClaim, SelectorSyntax};
+use crate::{Actor, ClaimExpiry, Machine, MachineClaim};
 
 /// Machines that people and programs can claim. `muster machines offer` puts them into it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -73,10 +73,7 @@ impl MachinePool {
     }
 
     fn parsed_selector(&self) -> Option<Result<Selector, String>> {
-        Some(Selector::of_workflow(
-            self.selector.as_ref()?,
-            SelectorSyntax::Common,
-        ))
+        Some(Selector::of_workflow(self.selector.as_ref()?))
     }
 
     /// The longest lifetime that a holder can ask for.

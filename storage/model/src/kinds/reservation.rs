@@ -7,7 +7,7 @@ use uuid::Uuid;
 
 use super::{HelpGroup, Kind, ObjectKind, Reference};
 use crate::command::Rejection;
-use crate::compat::{Feature, kept_by_put};
+use crate::compat::kept_by_put;
 use crate::rules::{check_name, invalid, is_host_name};
 use crate::state::State;
 use crate::values::{Class, Mac, Octets, TextOctets, address};
@@ -220,7 +220,7 @@ impl Kind for Reservation {
         })
     }
 
-    fn against(&self, state: &State) -> Vec<Rejection> {
+    fn against(&self, _: &State) -> Vec<Rejection> {
         let owners = usize::from(self.mac.is_some())
             + usize::from(self.client_id.is_some())
             + usize::from(self.machine.is_some())
@@ -242,15 +242,8 @@ impl Kind for Reservation {
         if self.lease_secs == Some(0) {
             return vec![invalid("lease_secs", "must be at least 1")];
         }
-        let found = self.against_settings();
-        if !found.is_empty() {
-            return found;
-        }
-        // A `Put` asks this by itself then, so that an apply can store the reservation.
-        if state.supports(Feature::UnservedReservations) {
-            return Vec::new();
-        }
-        self.check_address(state).err().into_iter().collect()
+        // Only a `Put` checks the address, so that an apply can store the reservation.
+        self.against_settings()
     }
 
     fn problems(&self, state: &State) -> Vec<String> {

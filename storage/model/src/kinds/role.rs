@@ -30,7 +30,7 @@ pub struct Role {
 }
 
 impl Role {
-    /// The roles that every cluster has. They are stored when it gets schema 4, so they change only with a new schema.
+    /// The roles that every cluster has. They are stored, so they change only with a new schema.
     pub fn built_in() -> [Self; 4] {
         use Verb::{Admin, Delete, Install, Read, Render, Use, Write};
         let role = |name: &str, description: &str, rules: &[Rule]| Self {
@@ -65,7 +65,7 @@ impl Role {
         ]
     }
 
-    /// The role that is stored with schema 5. No role that people wrote can have its name.
+    /// A further built-in role. No role that people wrote can have its name.
     pub fn job_operator() -> Self {
         let [_, _, mut role, _] = Self::built_in();
         role.rules.push(Rule::new(&[Verb::Use], "tasks workflows"));
@@ -96,10 +96,9 @@ impl Role {
                 &format!("can have at most {COUNT_MAX} roles"),
             )];
         }
-        let is_certain = |name: &str| Self::is_built_in(name) && name != JOB_OPERATOR;
         let unknown = names
             .iter()
-            .filter(|name| !is_certain(name) && state.get::<Self>(name).is_none());
+            .filter(|name| !Self::is_built_in(name) && state.get::<Self>(name).is_none());
         unknown
             .map(|name| {
                 invalid(
@@ -123,7 +122,7 @@ impl Kind for Role {
         self.name.clone()
     }
 
-    fn against(&self, state: &State) -> Vec<Rejection> {
+    fn against(&self, _: &State) -> Vec<Rejection> {
         // So no name looks like that of another role.
         let is_word = |word: &str| {
             !word.is_empty() && word.chars().all(|c| matches!(c, 'a'..='z' | '0'..='9'))
@@ -141,7 +140,7 @@ impl Kind for Role {
         self.rules
             .iter()
             .enumerate()
-            .flat_map(|(at, rule)| rule.against(&format!("rules[{at}]"), state.schema()))
+            .flat_map(|(at, rule)| rule.against(&format!("rules[{at}]")))
             .collect()
     }
 }

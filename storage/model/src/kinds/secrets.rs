@@ -2,14 +2,12 @@
 
 use std::collections::BTreeMap;
 
+pub use muster_agent_protocol::mask::HIDDEN;
 use serde_json::Value;
 
 use super::{Object, Param};
 use crate::records::Sealed;
 use crate::values::Bmc;
-
-/// What is shown in place of a secret.
-pub const HIDDEN: &str = "<secure>";
 
 /// The params that an object sets.
 #[derive(Clone, Copy, Debug)]

@@ -7,7 +7,7 @@ use super::workflow::against_selector;
 use super::{HelpGroup, Kind};
 use crate::command::Rejection;
 use crate::compat::kept_by_put;
-use crate::expression::{SelectorSyntax, check_placeholders};
+use crate::expression::check_placeholders;
 use crate::records::Output;
 use crate::rules::{check_name, check_timeout, invalid};
 use crate::state::State;
@@ -128,7 +128,7 @@ impl Task {
     }
 
     /// What is wrong with the fields that name other objects.
-    fn against_others(&self, syntax: SelectorSyntax) -> Vec<Rejection> {
+    fn against_others(&self) -> Vec<Rejection> {
         let profile = self.profile.as_deref().and_then(|text| {
             let filled = check_placeholders(text).map_err(|why| invalid("profile", &why));
             filled.and_then(|name| check_name("profile", &name)).err()
@@ -142,7 +142,7 @@ impl Task {
         let groups = self.groups.iter().filter_map(|(name, selector)| {
             Some(invalid(
                 &format!("groups.{name}"),
-                &against_selector(selector, syntax)?,
+                &against_selector(selector)?,
             ))
         });
         let once = self.keeps_once.iter().filter_map(|name| {
@@ -197,8 +197,6 @@ impl Kind for Task {
         let keeps = self.keeps.iter().filter(|it| !Output::is_name(it));
         let keeps = keeps.map(|it| invalid("keeps", &is_no_output(it)));
         let found = found.into_iter().flatten().chain(keeps);
-        found
-            .chain(self.against_others(state.selector_syntax()))
-            .collect()
+        found.chain(self.against_others()).collect()
     }
 }

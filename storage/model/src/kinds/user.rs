@@ -97,7 +97,7 @@ impl Kind for User {
     }
 
     fn hide(&mut self) {
-        // Below schema 4 users have no roles, and an empty hash is hidden too.
+        // A user without the field `roles` is from an old event, or from a request. Its empty hash is hidden too.
         if self.has_password() || self.roles.is_none() {
             HIDDEN.clone_into(&mut self.password_hash);
         }

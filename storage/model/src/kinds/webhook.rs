@@ -61,7 +61,7 @@ pub struct Webhook {
     #[schemars(extend("examples" = [{"Authorization": "Bearer a-long-random-text"}]))]
     #[schemars(transform = kept_by_put)]
     pub headers: BTreeMap<String, String>,
-    /// The values of the headers, encrypted, by [`Webhook::sealed_name`]. Since schema 7.
+    /// The values of the headers, encrypted, by [`Webhook::sealed_name`].
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(skip)]
     pub headers_sealed: BTreeMap<String, Sealed>,

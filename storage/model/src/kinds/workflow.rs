@@ -9,10 +9,9 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::{HelpGroup, Kind, ObjectKind, Reference, Task};
-use crate::Feature;
 use crate::command::Rejection;
 use crate::compat::kept_by_put;
-use crate::expression::{Selector, SelectorSyntax, Variable, When, check_placeholders};
+use crate::expression::{Selector, When, check_placeholders};
 use crate::records::{FirmwareUpdate, Job, PowerAction};
 use crate::rules::{against_labels, check_name, check_timeout, invalid};
 use crate::state::State;
@@ -149,16 +148,7 @@ impl WorkflowStep {
             )
     }
 
-    fn against(&self, at: &str, state: &State) -> Vec<Rejection> {
-        let (syntax, is_current) = (
-            state.selector_syntax(),
-            state.supports(Feature::TakeOverSteps),
-        );
-        let newer = if is_current {
-            ", bmc_password, raid"
-        } else {
-            ""
-        };
+    fn against(&self, at: &str) -> Vec<Rejection> {
         let built_in = [
             self.bmc_password,
             self.raid,
@@ -172,10 +162,7 @@ impl WorkflowStep {
         let timeout = format!("{at}.timeout_secs");
         let found = [
             (count != 1).then(|| {
-                invalid(at, &format!("must have exactly one of task, workflow, install, boot, reboot, power, bios, firmware{newer} and approve"))
-            }),
-            (!is_current && self.asks_for_os()).then(|| {
-                invalid(&format!("{at}.when"), "`machine.has_os` needs a finalized upgrade; run `muster cluster finalize`")
+                invalid(at, "must have exactly one of task, workflow, install, boot, reboot, power, bios, firmware, bmc_password, raid and approve")
             }),
             self.check_at_once().err().map(|why| invalid(&format!("{at}.at_once"), &why)),
             self.power.is_some_and(|action| !action.is_plain()).then(|| {
@@ -192,7 +179,7 @@ impl WorkflowStep {
             )
             .err()
         });
-        let texts = self.against_texts(syntax).into_iter();
+        let texts = self.against_texts().into_iter();
         let texts = texts.map(|(field, why)| invalid(&format!("{at}.{field}"), &why));
         found
             .into_iter()
@@ -200,16 +187,6 @@ impl WorkflowStep {
             .flatten()
             .chain(texts)
             .collect()
-    }
-
-    fn asks_for_os(&self) -> bool {
-        let of_delegate = self
-            .delegate_to
-            .as_ref()
-            .and_then(|to| to.delegation().when);
-        let conditions = self.when.iter().chain(&of_delegate);
-        let mut parsed = conditions.filter_map(|text| When::parse(text).ok());
-        parsed.any(|when| when.asks(&|variable| *variable == Variable::HasOs))
     }
 
     fn check_at_once(&self) -> Result<(), String> {
@@ -223,23 +200,21 @@ impl WorkflowStep {
     }
 
     /// What is wrong with its selectors and conditions, each with its field.
-    fn against_texts(&self, syntax: SelectorSyntax) -> Vec<(&'static str, String)> {
+    fn against_texts(&self) -> Vec<(&'static str, String)> {
         let mut found = Vec::new();
         match &self.on {
             On::Labels(labels) => {
                 let wrong = against_labels(labels).into_iter();
                 found.extend(wrong.map(|it| ("on", it.to_string())));
             }
-            On::Selector(text) => {
-                found.extend(against_selector(text, syntax).map(|why| ("on", why)))
-            }
+            On::Selector(text) => found.extend(against_selector(text).map(|why| ("on", why))),
         }
         found.extend(against_condition(self.when.as_deref()).map(|why| ("when", why)));
         let Some(delegation) = self.delegate_to.as_ref().map(DelegateTo::delegation) else {
             return found;
         };
         let wrong = [
-            against_selector(&delegation.on, syntax),
+            against_selector(&delegation.on),
             against_condition(delegation.when.as_deref()),
             (self.task.is_none() && self.workflow.is_none())
                 .then(|| "is only for tasks, and for workflows of tasks".to_owned()),
@@ -250,10 +225,10 @@ impl WorkflowStep {
 }
 
 /// What is wrong with a selector that may have placeholders.
-pub(super) fn against_selector(text: &str, syntax: SelectorSyntax) -> Option<String> {
+pub(super) fn against_selector(text: &str) -> Option<String> {
     let filled = check_placeholders(text);
     filled
-        .and_then(|filled| Selector::of_workflow(&filled, syntax))
+        .and_then(|filled| Selector::of_workflow(&filled))
         .err()
 }
 
@@ -315,7 +290,7 @@ impl Kind for Workflow {
         for (field, steps) in [("steps", &self.steps), ("always", &self.always)] {
             for (number, step) in steps.iter().enumerate() {
                 let at = format!("{field}[{number}]");
-                found.extend(step.against(&at, state));
+                found.extend(step.against(&at));
                 let secure = step.params.keys().filter(|it| state.is_secure(it));
                 found.extend(secure.map(|name| {
                     let why = "is secure, and a workflow is not; set it on a profile, or give it with the order";

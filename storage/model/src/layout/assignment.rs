@@ -4,6 +4,7 @@
 use serde_json::Value;
 
 use super::{GroupPlan, StoragePlan};
+use crate::records::ChooseDisks as _;
 use crate::{Disk, DiskChoice, Hardware, InstallDisks};
 
 /// The disks of a group.

@@ -11,7 +11,7 @@ use super::{
     BOOT, DiskGroup, FileSystem, PlannedSize, REMAINING_DISKS, ROOT, RaidLevel, StorageLayout,
     Volume, VolumeSize, mount_options,
 };
-use crate::{Feature, INSTALL_DISK};
+use crate::INSTALL_DISK;
 
 const DISKS_MAX: usize = 256;
 
@@ -136,15 +136,8 @@ pub struct VolumePlan {
 
 impl StorageLayout {
     /// `install_disk` has the disks of the group with `/`, if that names none.
-    pub fn plan(
-        &self,
-        install_disk: Option<&Value>,
-        schema: u16,
-    ) -> Result<StoragePlan, Vec<String>> {
-        let mut planner = Planner {
-            schema,
-            ..Planner::default()
-        };
+    pub fn plan(&self, install_disk: Option<&Value>) -> Result<StoragePlan, Vec<String>> {
+        let mut planner = Planner::default();
         let (mut groups, mut problems) = (Vec::new(), Vec::new());
         for (group, number) in self.0.iter().zip(1..) {
             match planner.group(group, number, group.disks.as_ref().or(install_disk)) {
@@ -327,7 +320,6 @@ struct Planner {
     group_names: UniqueNames,
     partition_names: UniqueNames,
     disks: usize,
-    schema: u16,
 }
 
 impl Planner {
@@ -372,8 +364,7 @@ impl Planner {
             is_system: group.is_system(),
             keep: group.keep,
             needs_passphrase: group.encrypt == Some(true),
-            takes_remaining: Feature::RemainingDisks.is_in(self.schema)
-                && disks.is_some_and(|disks| disks == REMAINING_DISKS),
+            takes_remaining: disks.is_some_and(|disks| disks == REMAINING_DISKS),
             selectors,
             disks: (first_disk..=self.disks).collect(),
             reserved_mib,

@@ -1,4 +1,4 @@
-//! By what the agents of a machine are known. Since schema 5.
+//! By what the agents of a machine are known.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -16,21 +16,21 @@ pub struct Agents {
     pub machine: Uuid,
     /// That of the system on its disk.
     pub system: Option<Credential>,
-    /// The host to which `system` is bound. None until an agent has said where it runs. Since schema 6.
+    /// The host to which `system` is bound. None until an agent has said where it runs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub host: Option<AgentHost>,
     /// That of the system that it last booted into memory.
     pub memory: Option<Credential>,
     /// The digest of the token of `machines enroll`, and its end.
     pub invitation: Option<(Sha256, Timestamp)>,
-    /// The user with whose right that token ends. Since schema 6.
+    /// The user with whose right that token ends.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub invited_by: Option<Actor>,
     /// The last install whose token was traded for a credential.
     pub install: Option<Revision>,
     /// When the token of another boot was last traded.
     pub booted_at: Option<Timestamp>,
-    /// The end of the last token of a diskless OS that was traded. Since schema 9.
+    /// The end of the last token of a diskless OS that was traded.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub diskless_token_end: Option<Timestamp>,
 }
@@ -45,12 +45,12 @@ pub struct Credential {
     pub since: Timestamp,
     /// At which revision.
     pub revision: Revision,
-    /// Whether the agent runs in a diskless OS. That is in memory, but counts as the machine's system. Since schema 9.
+    /// Whether the agent runs in a diskless OS. That is in memory, but counts as the machine's system.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_diskless: bool,
 }
 
-/// What tells a host from one with a copy of its disk. Since schema 6.
+/// What tells a host from one with a copy of its disk.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct AgentHost {
@@ -116,7 +116,7 @@ impl fmt::Display for AgentHost {
 pub struct AgentProcess {
     /// Where it runs.
     pub environment: Environment,
-    /// Whether that system is a diskless OS. Since schema 9.
+    /// Whether that system is a diskless OS.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_diskless: bool,
     /// The id of this boot of its machine.

@@ -75,7 +75,7 @@ pub enum AlertKind {
         /// What is wrong with the file.
         problem: String,
     },
-    /// A copy of a member's data directory was started on another host, and was refused. Since schema 5.
+    /// A copy of a member's data directory was started on another host, and was refused.
     NodeCopied {
         /// Name of the member.
         member: String,
@@ -84,7 +84,7 @@ pub enum AlertKind {
         /// Where the copy was started.
         copy: String,
     },
-    /// An order to switch a machine failed, or nobody knows what came of it. Since schema 5.
+    /// An order to switch a machine failed, or nobody knows what came of it.
     PowerFailed {
         /// The machine.
         machine: Uuid,
@@ -93,8 +93,8 @@ pub enum AlertKind {
         /// Why, for people.
         why: String,
     },
-    /// A job has paused, because a step has failed or was interrupted. Since schema 5. Since schema 6 also: a step of
-    /// `always` has failed after a failure or a cancel.
+    /// A job has paused, because a step has failed or was interrupted. Or a step of `always`
+    /// has failed after a failure or a cancel.
     JobPaused {
         /// The job.
         job: u64,
@@ -103,22 +103,21 @@ pub enum AlertKind {
         /// Why, for people.
         why: String,
     },
-    /// The token or the credential of an agent was shown on a host that is not its machine, and was refused. Since
-    /// schema 6.
+    /// The token or the credential of an agent was shown on a host that is not its machine, and was refused.
     WrongHost {
         /// The machine.
         machine: Uuid,
         /// Why, for people.
         why: String,
     },
-    /// The BMC of a machine reports worse health than before. Since schema 7.
+    /// The BMC of a machine reports worse health than before.
     HardwareFault {
         /// The machine.
         machine: Uuid,
         /// What it reports.
         report: crate::HealthReport,
     },
-    /// A claim expires soon, and its machines are released then. Since schema 7.
+    /// A claim expires soon, and its machines are released then.
     ClaimExpiring {
         /// The first of its machines.
         machine: Uuid,
@@ -131,7 +130,7 @@ pub enum AlertKind {
         /// When it expires.
         at: Timestamp,
     },
-    /// A DHCPv6 client has found that another host uses its address. It gets no other one. Since schema 7.
+    /// A DHCPv6 client has found that another host uses its address. It gets no other one.
     AddressDeclined {
         /// Name of the IPv6 subnet.
         subnet: String,
@@ -140,7 +139,7 @@ pub enum AlertKind {
         /// The client.
         client: Option<Mac>,
     },
-    /// The release of a machine has failed, so nobody can claim it. Since schema 7.
+    /// The release of a machine has failed, so nobody can claim it.
     ReleaseFailed {
         /// The machine.
         machine: Uuid,

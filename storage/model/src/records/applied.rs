@@ -52,7 +52,7 @@ impl fmt::Display for SetName {
 }
 
 /// The fields that the last apply of a set wrote into an object. By them, the next apply knows which fields were
-/// deleted from the file, and which ones somebody else has changed since. Since schema 3.
+/// deleted from the file, and which ones somebody else has changed since.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Applied {
@@ -70,10 +70,10 @@ pub struct Applied {
     /// The bootenv, if the object is a machine and its file has one. An install changes this field too.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub bootenv: Option<AppliedBootenv>,
-    /// The name of the file, without its directory, if the client has said it. Since schema 6.
+    /// The name of the file, without its directory, if the client has said it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub file: Option<String>,
-    /// Whether it has left the files of the set, and the prune has kept it because it is in use. Since schema 8.
+    /// Whether it has left the files of the set, and the prune has kept it because it is in use.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_pruned: bool,
 }

@@ -1,4 +1,4 @@
-//! What a power action can change through a BMC besides the power (ADR 35). Since schema 7.
+//! What a power action can change through a BMC besides the power (ADR 35).
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -25,7 +25,7 @@ pub enum BmcChange {
     Firmware(FirmwareUpdate),
     /// Boots the machine once from its iPXE ISO.
     VirtualMedia,
-    /// Gives the BMC a new password that Muster generates. Since schema 9, as are the next two.
+    /// Gives the BMC a new password that Muster generates.
     NewPassword,
     /// The same, unless it has such a password.
     OwnPassword,
@@ -57,9 +57,9 @@ pub enum ChangeNote {
     Task(String),
     /// The flash was seen to end, or has never begun.
     FlashEnded,
-    /// The component had this version before its update. Since schema 8.
+    /// The component had this version before its update.
     FormerVersion(String),
-    /// The BMC is about to get this password. Since schema 9, as are the next two.
+    /// The BMC is about to get this password.
     SendsPassword(Box<KeptPassword>),
     /// The BMC is about to get the first of so many changes of volumes.
     SendsVolumeChange(u32),
@@ -67,7 +67,7 @@ pub enum ChangeNote {
     Erases(Vec<Vec<String>>),
 }
 
-/// What a failed or cancelled power action may have left behind. Since schema 8.
+/// What a failed or cancelled power action may have left behind.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Cleanup {
@@ -86,10 +86,10 @@ pub struct Cleanup {
     /// Whether it has failed once. It is then tried again before each action that could apply the settings.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_failed: bool,
-    /// Whether a job for a RAID volume may be waiting for a restart. Since schema 9.
+    /// Whether a job for a RAID volume may be waiting for a restart.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub raid: bool,
-    /// Whether the BMC may still be working on a request of that action. Since schema 9.
+    /// Whether the BMC may still be working on a request of that action.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_in_doubt: bool,
 }

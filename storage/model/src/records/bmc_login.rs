@@ -1,4 +1,4 @@
-//! The passwords that a BMC may have, and the logins that it has refused (ADR 52). Since schema 9.
+//! The passwords that a BMC may have, and the logins that it has refused (ADR 52).
 
 use serde::{Deserialize, Serialize};
 

@@ -1,4 +1,4 @@
-//! Machines in pools, and the claims that hold them. Since schema 6.
+//! Machines in pools, and the claims that hold them.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
@@ -43,7 +43,7 @@ pub struct Pooled {
     pub first_job: u64,
     /// The params that jobs have added to the machine during its claim.
     pub kept: BTreeSet<String>,
-    /// Whether its offer, claim or release is from before a restore. Since schema 7, as are the next fields.
+    /// Whether its offer, claim or release is from before a restore.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_restored: bool,
     /// While it is free: the bootenv that a step of its release has given it.
@@ -53,7 +53,7 @@ pub struct Pooled {
     /// An offer clears it, as does a later claim that ends installed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub failed_install: Option<String>,
-    /// Set while it is held, and the claim workflow of its pool has not succeeded. Since schema 8, as are the next fields.
+    /// Set while it is held, and the claim workflow of its pool has not succeeded.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub handover: Option<Handover>,
     /// Whether an install was requested for it after its release had failed.
@@ -72,8 +72,7 @@ pub struct Handover {
     pub power: bool,
 }
 
-/// A machine that was deleted before its release had succeeded. If it comes back, its row in the pool does too. Since
-/// schema 7.
+/// A machine that was deleted before its release had succeeded. If it comes back, its row in the pool does too.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct UnerasedMachine {
@@ -83,7 +82,7 @@ pub struct UnerasedMachine {
     pub macs: Vec<Mac>,
 }
 
-/// The run of a program that creates a claim for itself alone, as the provider does. Since schema 7.
+/// The run of a program that creates a claim for itself alone, as the provider does.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ClaimCreation {
@@ -128,21 +127,21 @@ pub struct MachineClaim {
     pub params: BTreeMap<String, Value>,
     /// Those of them that are secret, encrypted for [`MachineClaim::place`].
     pub sealed: BTreeMap<String, Sealed>,
-    /// The creation that has made it. Since schema 7, as is the next field.
+    /// The creation that has made it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub creation: Option<ClaimCreation>,
     /// Whether that creation has not said yet that it has stored the claim. Until then another one can take it over.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_unfinished: bool,
-    /// When it ends by itself. Since schema 7.
+    /// When it ends by itself.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub expiry: Option<ClaimExpiry>,
-    /// The revision at which it last got new inputs. Since schema 8.
+    /// The revision at which it last got new inputs.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub inputs_changed: Option<Revision>,
 }
 
-/// When a claim expires. Since schema 7.
+/// When a claim expires.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ClaimExpiry {
@@ -174,7 +173,7 @@ impl ClaimExpiry {
 }
 
 /// A machine that has left its pool. Without this row, boot tokens from before its offer would be valid again, and a
-/// holder may have found one on the machine. Since schema 7.
+/// holder may have found one on the machine.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct PoolExit {

@@ -1,4 +1,4 @@
-//! Machines that nobody has accepted yet, and the hardware of those that are known. Since schema 5.
+//! Machines that nobody has accepted yet, and the hardware of those that are known.
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
@@ -16,7 +16,7 @@ pub struct DiscoveryReport {
     pub mac: Mac,
     /// Its address, or 0.0.0.0 if it has reported by IPv6.
     pub address: Ipv4Addr,
-    /// Its address, if it has reported by IPv6. Since schema 7.
+    /// Its address, if it has reported by IPv6.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub address6: Option<Ipv6Addr>,
     /// The hash of a secret that the agent chose at its start.
@@ -76,10 +76,10 @@ pub struct FormerMark {
     pub mark: Mark,
     /// The name of the machine.
     pub machine: String,
-    /// Whose share of the budget it takes: the user who first removed it, or [`FormerMark::AGENTS`]. Since schema 7.
+    /// Whose share of the budget it takes: the user who first removed it, or [`FormerMark::AGENTS`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub removed_by: Option<String>,
-    /// Whether it was removed again, under another name or by another user. Since schema 7.
+    /// Whether it was removed again, under another name or by another user.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_shared: bool,
 }

@@ -1,4 +1,4 @@
-//! The OS that a machine runs from memory. Since schema 9.
+//! The OS that a machine runs from memory.
 
 use serde::{Deserialize, Serialize};
 

@@ -1,4 +1,4 @@
-//! The hardware health and the firmware versions that BMCs report. Since schema 7.
+//! The hardware health and the firmware versions that BMCs report.
 
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;

@@ -20,7 +20,7 @@ pub struct Install {
     pub order: Revision,
     /// The bootenv that installs the machine.
     pub bootenv: String,
-    /// The medium from which it has booted. Since schema 3.
+    /// The medium from which it has booted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub medium: Option<String>,
     /// The most attempts that it can take. 0 after a restore: see [`Install::is_suspended`].
@@ -79,7 +79,7 @@ pub enum InstallPhase {
     Failed,
     /// The install was cancelled.
     Cancelled,
-    /// The machine fetched the final file of an installer that cannot report. Nobody knows the result. Since schema 7.
+    /// The machine fetched the final file of an installer that cannot report. Nobody knows the result.
     Unconfirmed,
 }
 
@@ -151,7 +151,7 @@ pub enum Status {
     Done,
     /// The install failed.
     Failed,
-    /// The machine asked for the final file of its installer. A node says this, not the machine. Since schema 7.
+    /// The machine asked for the final file of its installer. A node says this, not the machine.
     Unconfirmed,
 }
 

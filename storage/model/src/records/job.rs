@@ -1,4 +1,4 @@
-//! Jobs: what was ordered, how far it has come, and what its steps leave. Since schema 5.
+//! Jobs: what was ordered, how far it has come, and what its steps leave.
 
 mod run;
 
@@ -15,9 +15,7 @@ use serde_json::Value;
 use uuid::Uuid;
 
 use crate::command::Actor;
-use crate::{
-    FirmwareUpdate, LOCAL, PowerAction, Revision, Sealed, SelectorSyntax, Task, Timestamp,
-};
+use crate::{FirmwareUpdate, LOCAL, PowerAction, Revision, Sealed, Task, Timestamp};
 
 /// One run of a task or a workflow on some machines, as it was ordered. It never changes.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -39,7 +37,7 @@ pub struct Job {
     pub sealed: BTreeMap<String, Sealed>,
     /// How many machines may fail before it pauses.
     pub tolerate: u32,
-    /// Whether a machine that does not answer fails, and does not pause the job. Since schema 9.
+    /// Whether a machine that does not answer fails, and does not pause the job.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_independent: bool,
     /// Whether `install` and `boot` restart machines by their controllers.
@@ -48,7 +46,7 @@ pub struct Job {
     pub ordered_at: Timestamp,
     /// Who ordered it.
     pub ordered_by: Actor,
-    /// The steps that have `when`, `one` or `always`. Since schema 6, as are the next fields.
+    /// The steps that have `when`, `one` or `always`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub blocks: Vec<Block>,
     /// Lists of machines that may do steps for others, each in the order of their names.
@@ -57,13 +55,13 @@ pub struct Job {
     /// Whether its only task came with the order, and is no object.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_inline: bool,
-    /// Whether its scripts get no reservations, because the token of its request may not read them. Since schema 8.
+    /// Whether its scripts get no reservations, because the token of its request may not read them.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub hides_reservations: bool,
-    /// The schema at its order, whose rules its selectors keep. Since schema 7.
+    /// The schema at its order. None for a job from before schema 7, which every claim steers.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub schema: Option<u16>,
-    /// The requested machines that it has left out. Since schema 8.
+    /// The requested machines that it has left out.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub skipped: Vec<SkippedTarget>,
 }
@@ -137,10 +135,10 @@ pub struct JobStep {
     pub work: Work,
     /// How long it may take, in seconds.
     pub timeout_secs: u32,
-    /// Params that come before all others. Since schema 6.
+    /// Params that come before all others.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub params: BTreeMap<String, Value>,
-    /// Set if another machine does it. Since schema 6.
+    /// Set if another machine does it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub delegate: Option<Delegation>,
 }
@@ -161,11 +159,11 @@ pub enum Work {
     Power(PowerAction),
     /// Waits for a yes to this question.
     Approve(String),
-    /// Updates firmware. Since schema 7.
+    /// Updates firmware.
     Firmware(Box<FirmwareUpdate>),
-    /// Applies the wanted BIOS settings. Since schema 8.
+    /// Applies the wanted BIOS settings.
     Bios,
-    /// Gives the BMC a generated password, unless it has one. Since schema 9, as is the next.
+    /// Gives the BMC a generated password, unless it has one.
     BmcPassword,
     /// Creates the wanted RAID volumes.
     Raid,
@@ -189,7 +187,7 @@ pub struct JobStatus {
     pub why: String,
     /// Since when.
     pub since: Timestamp,
-    /// Who has taken it over from a user who lost the rights for it. Since schema 6, as are the next fields.
+    /// Who has taken it over from a user who lost the rights for it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub taken_by: Option<Actor>,
     /// Whether it was cancelled, and has gone on only for the steps of `always`.
@@ -231,7 +229,7 @@ pub struct Output {
     pub name: String,
     /// Its value.
     pub value: OutputValue,
-    /// In that copy, the step that has left it. Since schema 6.
+    /// In that copy, the step that has left it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub step: Option<usize>,
 }
@@ -262,11 +260,6 @@ impl Job {
     /// The place for which a secure param of an order is encrypted.
     pub fn place(param: &str) -> String {
         format!("job param {param}")
-    }
-
-    /// How it reads selectors.
-    pub fn selector_syntax(&self) -> SelectorSyntax {
-        SelectorSyntax::of_schema(self.schema.unwrap_or_default())
     }
 
     /// What a step does.
@@ -441,10 +434,10 @@ impl JobPhase {
 
 impl Output {
     /// The most bytes in all outputs of one step.
-    pub const OCTETS_MAX: usize = 64 << 10;
+    pub const OCTETS_MAX: usize = muster_agent_protocol::messages::OUTPUT_OCTETS_MAX;
 
     /// The most outputs of one step.
-    pub const COUNT_MAX: usize = 64;
+    pub const COUNT_MAX: usize = muster_agent_protocol::messages::OUTPUTS_MAX;
 
     /// Which names outputs can have, for people.
     pub const NAMES: &str = "use at most 63 letters, digits, `-` and `_`";

@@ -71,16 +71,16 @@ pub struct Lease {
     /// Option 97 as it was last received. Only firmware sends it, operating systems do not.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub uuid: Option<Box<Uuid>>,
-    /// The transaction id of the request that it was last written for. Since schema 5.
+    /// The transaction id of the request that it was last written for.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub xid: Option<u32>,
-    /// Since when the client has had its host name, if that is not `bound_at`. Since schema 6.
+    /// Since when the client has had its host name, if that is not `bound_at`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub named_at: Option<Box<Timestamp>>,
-    /// When the client last came back to this address from another one. Since schema 6.
+    /// When the client last came back to this address from another one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub came_back_at: Option<Box<Timestamp>>,
-    /// Whether the client is a member of a bond, and no other member can still have the address. Since schema 9.
+    /// Whether the client is a member of a bond, and no other member can still have the address.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub sole_member: bool,
 }
@@ -118,7 +118,7 @@ pub enum LeaseRule {
     Pool,
     /// The address was free in the pools of the class with this name.
     ClassPool(SharedName),
-    /// Another DHCP server gave it, and the client has not asked this cluster yet. Since schema 5.
+    /// Another DHCP server gave it, and the client has not asked this cluster yet.
     Imported,
 }
 

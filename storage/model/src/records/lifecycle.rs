@@ -1,4 +1,4 @@
-//! What the cluster remembers of a machine apart from its requests, also for a while after its deletion. Since schema 8.
+//! What the cluster remembers of a machine apart from its requests, also for a while after its deletion.
 
 use std::collections::BTreeMap;
 
@@ -83,7 +83,7 @@ pub struct DeletedMachine {
     pub sealed: BTreeMap<String, Sealed>,
     /// Its BMC, with the password.
     pub bmc: Option<Box<Bmc>>,
-    /// The passwords that were kept for its BMC. Since schema 9.
+    /// The passwords that were kept for its BMC.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub bmc_passwords: Vec<KeptPassword>,
 }

@@ -34,13 +34,13 @@ pub struct Member {
     /// The addresses that it can send as its server identifier (DHCP option 54).
     pub identifiers: Vec<Ipv4Addr>,
     /// The MACs of its network cards that have addresses. A DHCP client with one of these MACs is the node itself, so
-    /// it can have the node's addresses. Since schema 3.
+    /// it can have the node's addresses.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub macs: Vec<Mac>,
-    /// Its stable global IPv6 addresses, while the site has an IPv6 subnet. Since schema 7.
+    /// Its stable global IPv6 addresses, while the site has an IPv6 subnet.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub addresses6: Vec<Ipv6Addr>,
-    /// Whether it only votes: it stores no artifacts and serves no machines. Since schema 8, as is the next field.
+    /// Whether it only votes: it stores no artifacts and serves no machines.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub witness: bool,
     /// The room that it is in, if it says.
@@ -105,7 +105,7 @@ pub struct JoinToken {
     pub hash: Sha256,
     /// When it expires.
     pub expires_at: Timestamp,
-    /// The user with whose right it ends. The state sets this. Since schema 6.
+    /// The user with whose right it ends. The state sets this.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub made_by: Option<crate::Actor>,
 }

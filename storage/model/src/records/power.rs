@@ -1,4 +1,4 @@
-//! The power of machines: what their controllers last said, and the orders to switch them. Since schema 5.
+//! The power of machines: what their controllers last said, and the orders to switch them.
 
 use std::fmt;
 
@@ -32,17 +32,16 @@ pub struct Power {
     pub order: Option<PowerOrder>,
     /// The node that may be sending to the controller. It outlives an order that is cancelled.
     pub turn: Option<Turn>,
-    /// Whether a firmware update was sent, and not seen to end. It outlives its order. Since schema 7.
+    /// Whether a firmware update was sent, and not seen to end. It outlives its order.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub may_flash: bool,
-    /// Whether its iPXE ISO may be in the virtual drive. Since schema 7.
+    /// Whether its iPXE ISO may be in the virtual drive.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_media: bool,
-    /// What the leader still has to undo. Since schema 8.
+    /// What the leader still has to undo.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cleanup: Option<Cleanup>,
-    /// The passwords to try, in this order. Without one for its BMC, the machine's own is used. Since schema 9, as is
-    /// the next field.
+    /// The passwords to try, in this order. Without one for its BMC, the machine's own is used.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub passwords: Vec<KeptPassword>,
     /// The logins that were refused lately.
@@ -119,19 +118,19 @@ pub struct PowerOrder {
     pub ordered_by: Actor,
     /// When and why it ended.
     pub ended: Option<Ended>,
-    /// What it changes besides the power. Since schema 7.
+    /// What it changes besides the power.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub change: Option<Box<BmcChange>>,
-    /// The path of the BMC's task for this change. Since schema 7.
+    /// The path of the BMC's task for this change.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub task: Option<String>,
-    /// The version that its update replaces. Since schema 8, as is the next field.
+    /// The version that its update replaces.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub former_version: Option<String>,
     /// Whether it has stopped a running machine that it means to start again.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_powered_off: bool,
-    /// How many changes of volumes were left when the last one was sent. Since schema 9, as is the next field.
+    /// How many changes of volumes were left when the last one was sent.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub volume_changes_left: Option<u32>,
     /// The serials of the machine's disks whose volumes it deletes.
@@ -187,7 +186,7 @@ pub enum PowerAction {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum PowerStep {
-    /// BIOS settings, virtual media, a password or a volume. May be repeated. Since schema 7, as are the next two.
+    /// BIOS settings, virtual media, a password or a volume. May be repeated.
     Configure,
     /// The start of a firmware update. Is never repeated.
     Flash,
@@ -245,7 +244,7 @@ pub struct Reading {
     pub identity: BmcIdentity,
     /// Why it cannot be used now.
     pub problem: Option<BmcProblem>,
-    /// What became of the logins. Since schema 9.
+    /// What became of the logins.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub login: Option<Box<LoginOutcome>>,
 }
@@ -408,14 +407,9 @@ impl Power {
 
     /// The problem, if a controller with this identity is not the recorded one.
     pub fn check_identity(&self, found: &BmcIdentity) -> Result<(), BmcProblem> {
-        match self.identity.is_respelled_as(found) {
-            true => Ok(()),
-            false => self.check_exact_identity(found),
+        if self.identity.is_respelled_as(found) {
+            return Ok(());
         }
-    }
-
-    /// As [`Power::check_identity`] up to schema 5: placeholders and the byte order of the GUID count.
-    pub(crate) fn check_exact_identity(&self, found: &BmcIdentity) -> Result<(), BmcProblem> {
         let known = &self.identity;
         let pairs = [(&known.guid, &found.guid), (&known.serial, &found.serial)];
         let mut both = pairs

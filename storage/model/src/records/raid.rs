@@ -1,4 +1,4 @@
-//! The volumes that hardware RAID controllers should have. Since schema 9.
+//! The volumes that hardware RAID controllers should have.
 
 use std::fmt;
 

@@ -21,17 +21,17 @@ pub struct Timeline {
     /// The boot that is running now, if there is one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub under_way: Option<UnderWay>,
-    /// The architecture that its firmware or loader said last. Since schema 3.
+    /// The architecture that its firmware or loader said last.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub arch: Option<Arch>,
-    /// The addresses that its NICs last took from another DHCP server. Since schema 7.
+    /// The addresses that its NICs last took from another DHCP server.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub external_leases: Vec<ExternalLease>,
     /// The addresses that its NICs have taken by DHCPv6, the one of its last boot first. They say in which subnets the
-    /// machine is. Since schema 7.
+    /// machine is.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub addresses6: Vec<Ipv6Addr>,
-    /// Those of them that its present OS was not seen to use. Since schema 8.
+    /// Those of them that its present OS was not seen to use.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unconfirmed6: Vec<Ipv6Addr>,
 }
@@ -119,7 +119,7 @@ pub enum Step {
         /// The number of the attempt, if this is an install.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         attempt: Option<u32>,
-        /// Why the script told the machine to wait, if it did. Since schema 7.
+        /// Why the script told the machine to wait, if it did.
         #[serde(default, skip_serializing_if = "String::is_empty")]
         why: String,
     },
@@ -150,29 +150,29 @@ pub enum Step {
     },
     /// The boot made no progress for too long.
     Stalled,
-    /// A node in proxy mode told the firmware or a loader what to boot. Since schema 7.
+    /// A node in proxy mode told the firmware or a loader what to boot.
     ProxyOffered,
-    /// The machine took a new address from another DHCP server. Since schema 7.
+    /// The machine took a new address from another DHCP server.
     ExternallyBound {
         /// The address.
         address: Ipv4Addr,
     },
-    /// The firmware or a loader was offered an IPv6 address. Since schema 7.
+    /// The firmware or a loader was offered an IPv6 address.
     Offered6 {
         /// The address.
         address: Ipv6Addr,
     },
-    /// The firmware or a loader got an IPv6 address. Since schema 7.
+    /// The firmware or a loader got an IPv6 address.
     Bound6 {
         /// The address.
         address: Ipv6Addr,
     },
-    /// The OS got an IPv6 address that it did not have before. Since schema 7.
+    /// The OS got an IPv6 address that it did not have before.
     OsBound6 {
         /// The address.
         address: Ipv6Addr,
     },
-    /// The machine fetched a rendered file or reported from an IPv6 address that was not confirmed. Since schema 8.
+    /// The machine fetched a rendered file or reported from an IPv6 address that was not confirmed.
     Used6 {
         /// The address.
         address: Ipv6Addr,
@@ -225,7 +225,7 @@ pub struct Seen {
     pub step: Step,
 }
 
-/// A new fact of a timeline, as an event. Since schema 3.
+/// A new fact of a timeline, as an event.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct BootStep {

@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::{Sha256, Timestamp};
 
-/// A bearer token of a user. Only a hash of it is stored. The fields that can be absent came with schema 4.
+/// A bearer token of a user. Only a hash of it is stored. A token from before schema 4 has none of the optional fields.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Token {

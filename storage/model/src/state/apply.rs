@@ -10,7 +10,7 @@ use super::row::{Row, RowKey};
 use super::table::{Context, State};
 use crate::command::{Command, Effect, Entry, Outcome, Proposal, Rejection};
 use crate::event::{Action, Change, Subject};
-use crate::{Applied, BootReport, Feature, NodeId, Revision, Step, Timestamp, Verdict};
+use crate::{Applied, BootReport, NodeId, Revision, Step, Timestamp, Verdict};
 
 /// How many characters of a callback its event has. The last callback of each machine is also stored completely,
 /// while there is room.
@@ -22,14 +22,11 @@ impl State {
     /// `revision` is the revision of the first proposal in the entry. This function is deterministic: the same entries
     /// in the same order give the same rows, outcomes and changes on every node. A refused proposal changes nothing.
     pub fn apply(&mut self, revision: Revision, entry: &Entry) -> Vec<(Outcome, Vec<Arc<Change>>)> {
-        let at = Timestamp(entry.at.0.saturating_sub(self.time_set_back())).max(self.meta.time);
-        let mut meta = self.meta_at(at);
+        if let Some(found) = self.outdated_schema(entry) {
+            return self.refuse_outdated(revision, entry, found);
+        }
         let last = entry.proposals.len().saturating_sub(1) as u64;
-        meta.revision = Revision(revision.0.saturating_add(last));
-        meta.schema = meta.schema.max(1);
-        meta.forgotten = self.trim_history().unwrap_or(meta.forgotten);
-        meta.retries_forgotten = self.forget(at).unwrap_or(meta.retries_forgotten);
-        self.put(RowKey::Meta, Some(Row::Meta(meta)));
+        self.begin_entry(Revision(revision.0.saturating_add(last)), entry.at);
         let outcomes = entry
             .proposals
             .iter()
@@ -64,6 +61,17 @@ impl State {
         outcomes
     }
 
+    /// Takes the time of an entry and the revision of its last proposal, and forgets what is too old by then.
+    pub(super) fn begin_entry(&mut self, last: Revision, at: Timestamp) {
+        let at = Timestamp(at.0.saturating_sub(self.time_set_back())).max(self.meta.time);
+        let mut meta = self.meta_at(at);
+        meta.revision = last;
+        meta.schema = meta.schema.max(1);
+        meta.forgotten = self.trim_history().unwrap_or(meta.forgotten);
+        meta.retries_forgotten = self.forget(at).unwrap_or(meta.retries_forgotten);
+        self.put(RowKey::Meta, Some(Row::Meta(meta)));
+    }
+
     /// Executes the command of a proposal, and all that follows from it. The caller takes back a refused one.
     fn carry_out_proposal(
         &mut self,
@@ -74,10 +82,7 @@ impl State {
         self.check_author(context, command)?;
         self.check_revision(proposal.if_match, command)?;
         self.check_mac_takeovers(command)?;
-        let risks = match self.supports(Feature::MachineUses) {
-            true => self.risks(command, context.actor),
-            false => Vec::new(),
-        };
+        let risks = self.risks(command, context.actor);
         // Read before the command, which may turn the protection off.
         let is_protecting = !risks.is_empty() && self.settings().protect_in_use;
         let effect = self.execute(context, command)?;
@@ -275,21 +280,19 @@ impl State {
             single => {
                 self.free_swapped_macs(context, single, &machines)?;
                 let result = self.execute(context, single);
-                result.map_err(|rejection| self.in_bundle(single, rejection))
+                result.map_err(|rejection| Self::in_bundle(single, rejection))
             }
         });
         effects.collect::<Result<_, _>>().map(Effect::Many)
     }
 
-    /// Adds the object to the text of a conflict, because a bundle has many objects. Since schema 3.
-    fn in_bundle(&self, command: &Command, rejection: Rejection) -> Rejection {
+    /// Adds the object to the text of a conflict, because a bundle has many objects.
+    fn in_bundle(command: &Command, rejection: Rejection) -> Rejection {
         match (command, rejection) {
             (
                 Command::Put { object, .. } | Command::Apply { object, .. },
                 Rejection::Conflict(why),
-            ) if self.supports(Feature::ObjectChecks) => {
-                Rejection::Conflict(format!("{} `{}`: {why}", object.kind(), object.key()))
-            }
+            ) => Rejection::Conflict(format!("{} `{}`: {why}", object.kind(), object.key())),
             (_, rejection) => rejection,
         }
     }

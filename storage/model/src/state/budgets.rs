@@ -1,4 +1,4 @@
-//! Bounds the memory that users, machines and strangers can make every node spend (invariant 12). Since schema 6.
+//! Bounds the memory that users, machines and strangers can make every node spend (invariant 12).
 //!
 //! Rows are counted by their [`cost()`], each in the budget of its table. So one full table takes no room from the others.
 //! A full budget refuses only what grows.
@@ -10,7 +10,7 @@ use super::table::State;
 use crate::command::{Bind, Rejection};
 use crate::event::Subject;
 use crate::rules::invalid;
-use crate::{Feature, Machine, Object, ObjectKind, Octets, User, cost};
+use crate::{Machine, Object, ObjectKind, Octets, User, cost};
 
 const MIB: u64 = 1 << 20;
 
@@ -267,7 +267,7 @@ impl State {
 
     /// Whether more than a budget is spent.
     pub(super) fn is_overspent(&self, budget: Budget) -> bool {
-        self.supports(Feature::Budgets) && self.spent(budget) > budget.size()
+        self.spent(budget) > budget.size()
     }
 
     /// Refuses to replace rows of the cost `freed` with rows of the cost `needed`, if these are larger and do not fit.
@@ -279,7 +279,7 @@ impl State {
     ) -> Result<(), Rejection> {
         let growth = needed.saturating_sub(freed);
         let left = budget.size().saturating_sub(self.spent(budget));
-        if growth <= left || !self.supports(Feature::Budgets) {
+        if growth <= left {
             return Ok(());
         }
         Err(Rejection::Conflict(format!(
@@ -296,9 +296,6 @@ impl State {
         old: Option<&Object>,
         new: &Object,
     ) -> Result<(), Rejection> {
-        if !self.supports(Feature::Budgets) {
-            return Ok(());
-        }
         let freed = old.map_or(0, row_cost);
         let needed = row_cost(new);
         if needed > OBJECT_COST_MAX && needed > freed.saturating_add(GROWTH_MAX) {

@@ -35,8 +35,7 @@ use crate::event::{Action, Subject};
 use crate::journal::Act;
 use crate::rules::not_found;
 use crate::{
-    Actor, Feature, Machine, MachineClaim, MachinePool, ObjectKind, PoolExit, PoolPhase, Pooled,
-    Revision,
+    Actor, Machine, MachineClaim, MachinePool, ObjectKind, PoolExit, PoolPhase, Pooled, Revision,
 };
 
 impl State {
@@ -270,7 +269,7 @@ impl State {
 
     /// Takes a machine out of its pool, and ends all of its boot tokens.
     fn leave_pool(&mut self, context: Context<'_>, machine: Uuid) {
-        if self.supports(Feature::MachineUses) && self.pooled(machine).is_some() {
+        if self.pooled(machine).is_some() {
             self.end_boot_tokens(context, machine);
         }
         self.forget_pooled(context, machine);

@@ -20,9 +20,10 @@ use super::row::{Row, RowKey};
 use super::table::{Context, State};
 use crate::command::{DiscoveryCommand, Effect, Rejection};
 use crate::event::{Action, Subject};
+use crate::records::{HardwareMarks as _, Part};
 use crate::{
-    Discovered, DiscoveryReport, Expected, Feature, FormerMark, Hardware, HardwareChange,
-    Inventory, Mac, Machine, Mark, Tally, Timestamp,
+    Discovered, DiscoveryReport, Expected, FormerMark, Hardware, HardwareChange, Inventory, Mac,
+    Machine, Mark, Tally, Timestamp,
 };
 
 /// The bootenv in which a machine says what it is made of, and waits.
@@ -33,9 +34,6 @@ pub const DISCOVERED_MAX: usize = 5000;
 
 /// The most machines that come onto the list in a minute. One that a rule accepts counts only until it is accepted.
 pub const DISCOVERED_PER_MINUTE: u32 = 600;
-
-/// The same limit until the upgrade to schema 6 is finalized.
-const DISCOVERED_PER_MINUTE_OF_SCHEMA_5: u32 = 120;
 
 /// More than the largest report costs.
 const REPORT_COST_MAX: u64 = 512 << 10;
@@ -85,7 +83,11 @@ impl State {
 
     /// The expected machine with this serial.
     pub fn expected(&self, serial: &str) -> Option<&Expected> {
-        self.get(self.discovery.expected.get(&self.mark_of_serial(serial)?)?)
+        self.get(
+            self.discovery
+                .expected
+                .get(&Mark::of_real_serial(serial)?)?,
+        )
     }
 
     /// Whether a machine is due to leave the list.
@@ -109,17 +111,13 @@ impl State {
             .tallies
             .get(NEW)
             .map_or(0, |it| it.within(60, now));
-        let per_minute = match self.supports(Feature::Budgets) {
-            true => DISCOVERED_PER_MINUTE,
-            false => DISCOVERED_PER_MINUTE_OF_SCHEMA_5,
-        };
         let why = if self.discovery.discovered.len() >= DISCOVERED_MAX {
             format!(
                 "{DISCOVERED_MAX} discovered machines are waiting already; accept or forget some"
             )
-        } else if lately >= per_minute {
+        } else if lately >= DISCOVERED_PER_MINUTE {
             format!(
-                "{per_minute} machines were discovered in the last minute; this one tries again"
+                "{DISCOVERED_PER_MINUTE} machines were discovered in the last minute; this one tries again"
             )
         } else {
             return self.check_room(Budget::Discovered, 0, REPORT_COST_MAX);
@@ -229,17 +227,14 @@ impl State {
             counts: Vec::new(),
         });
         tally.add(secs, now);
-        if self.supports(Feature::Budgets) {
-            self.drop_old_tallies(now);
-        }
+        self.drop_old_tallies(now);
         self.put(RowKey::Tally(rule.to_owned()), Some(Row::Tally(tally)));
     }
 
     /// Gives back what a machine has taken of the limit a minute. That limit is for strangers: a rule has its own, and
     /// each expected machine is accepted once.
     fn uncount(&mut self, accepted: &Discovered) {
-        let tally = self.discovery.tallies.get(NEW).cloned();
-        if let Some(mut tally) = tally.filter(|_| self.supports(Feature::UncountedAcceptances)) {
+        if let Some(mut tally) = self.discovery.tallies.get(NEW).cloned() {
             tally.remove(60, accepted.found_at);
             self.put(RowKey::Tally(NEW.to_owned()), Some(Row::Tally(tally)));
         }
@@ -286,10 +281,7 @@ impl State {
             }
             let (old, new) = (&known.sighting.hardware, &sighting.hardware);
             changes = known.changes;
-            changes.extend(match self.supports(Feature::SharedMarks) {
-                true => differences(&old.respelled_as(new), new, seen_at),
-                false => differences(old, new, seen_at),
-            });
+            changes.extend(differences(&old.respelled_as(new), new, seen_at));
             changes.drain(..changes.len().saturating_sub(CHANGES_MAX));
             let name = self
                 .machines_by_uuid
@@ -318,9 +310,7 @@ impl State {
         );
         self.note_inventory(machine, has_old_disks);
         self.changed(context, Action::Updated, Subject::Hardware(machine));
-        if self.supports(Feature::TakeOverSteps) {
-            self.follow_order(context, machine);
-        }
+        self.follow_order(context, machine);
         Ok(())
     }
 
@@ -331,9 +321,6 @@ impl State {
         old: Option<&Machine>,
         new: Option<&Machine>,
     ) -> Result<(), Rejection> {
-        if !self.supports(Feature::Discovery) {
-            return Ok(());
-        }
         let user = &context.actor.0;
         let Some(new) = new else {
             return old.map_or(Ok(()), |old| self.remember_deleted(old, user));
@@ -353,8 +340,8 @@ impl State {
 }
 
 fn differences(old: &Hardware, new: &Hardware, at: Timestamp) -> Vec<HardwareChange> {
-    let (mut lost, mut got) = (old.parts(), Vec::new());
-    for part in new.parts() {
+    let (mut lost, mut got) = (Part::all_of(old), Vec::new());
+    for part in Part::all_of(new) {
         match lost.iter().position(|it| *it == part) {
             Some(place) => drop(lost.remove(place)),
             // The first word of a switch is no change.

@@ -7,7 +7,7 @@ use uuid::Uuid;
 
 use super::table::State;
 use crate::command::{Entry, Outcome, Proposal, Rejection};
-use crate::{Change, Feature, Install, Object, ObjectKind, Record, Revision, Timestamp};
+use crate::{Change, Install, Object, ObjectKind, Record, Revision, Timestamp};
 
 /// A copy of the parts of the state that the writes of users need. It has no leases and no history.
 #[derive(Debug)]
@@ -70,7 +70,6 @@ impl DryRunState {
     /// Frees the MACs that a machine no longer has, so that the other machines of its bundle can take them in any order.
     pub fn give_up_macs(&mut self, object: &Object) {
         if let Object::Machine(machine) = object
-            && self.0.supports(Feature::MacSwaps)
             && let Some(record) = self.0.without_given_up_macs(machine)
         {
             self.0

@@ -1,5 +1,5 @@
 //! The one view of a machine's interfaces, bonds and addresses (ADR 46). It is derived from the machine's MACs, its
-//! leases and reservations, its param `network` and its inventory. The param counts since schema 8.
+//! leases and reservations, its param `network` and its inventory.
 
 mod addresses;
 mod conflicts;
@@ -16,7 +16,7 @@ use ipnet::IpNet;
 
 use crate::netplan::{DeclaredInterface, DeclaredNetwork, InterfaceKind, NetworkOmission};
 use crate::state::table::State;
-use crate::{Feature, Mac, Machine, Timestamp};
+use crate::{Mac, Machine, Timestamp};
 
 /// With this param, a template writes the network settings, and `network` has no effect.
 const NETWORK_HOOK: &str = "network-hook";
@@ -192,7 +192,7 @@ impl State {
         &self,
         machine: &Machine,
     ) -> Option<(&NetworkSource, &DeclaredNetwork)> {
-        if self.networks.is_empty() || !self.supports(Feature::MachineInterfaces) {
+        if self.networks.is_empty() {
             return None;
         }
         let claim = self.claim_with_params(machine).map(NetworkSource::of_claim);

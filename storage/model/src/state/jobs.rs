@@ -56,8 +56,8 @@ use super::table::{Context, Meta, State};
 use crate::command::{Effect, JobCommand, JobOrder, Rejection};
 use crate::event::{Action, Subject};
 use crate::{
-    Actor, Agents, Feature, Job, JobPhase, JobStatus, JobStep, Machine, Output, Run, RunChange,
-    RunPhase, SelectorSyntax, Sha256, Timestamp,
+    Actor, Agents, Job, JobPhase, JobStatus, JobStep, Machine, Output, Run, RunChange, RunPhase,
+    Sha256, Timestamp,
 };
 
 /// For how long a job is kept after its end, in seconds.
@@ -185,11 +185,6 @@ impl State {
         successor.unwrap_or(&job.ordered_by)
     }
 
-    /// How new workflows and jobs read their selectors.
-    pub fn selector_syntax(&self) -> SelectorSyntax {
-        SelectorSyntax::of_schema(self.schema())
-    }
-
     /// The number of the next job.
     pub(super) fn next_job(&self) -> u64 {
         let newest = self.jobs.jobs.keys().next_back().copied();
@@ -263,7 +258,7 @@ impl State {
         }
         let Plan { job, runs, .. } = plan;
         if self.may_not_run(context.actor, &job, runs.iter()) {
-            return Err(lost_on_the_way(self, context.actor));
+            return Err(lost_on_the_way(context.actor));
         }
         let (id, job) = (job.id, Arc::new(job));
         let status = JobStatus {
@@ -317,7 +312,7 @@ impl State {
             .find(|it| !it.phase.is_open())?;
         let is_full =
             jobs.len() > KEPT_MAX.0 || runs.len() > KEPT_MAX.1 || *log_octets > KEPT_MAX.2;
-        let is_costly = self.supports(Feature::Budgets) && self.spent(Budget::Jobs) > KEPT_COST_MAX;
+        let is_costly = self.spent(Budget::Jobs) > KEPT_COST_MAX;
         (is_full || is_costly || oldest.since.plus_secs(KEPT_SECS) <= now).then_some(oldest.job)
     }
 
@@ -457,10 +452,9 @@ fn no_job(job: u64) -> Rejection {
 }
 
 /// For a right that was taken away after a node had checked it.
-fn lost_on_the_way(state: &State, actor: &Actor) -> Rejection {
+fn lost_on_the_way(actor: &Actor) -> Rejection {
     Rejection::Conflict(format!(
-        "user `{}` no longer has the {} for this job; ask an administrator",
-        actor.0,
-        state.wording("rights", "permissions")
+        "user `{}` no longer has the permissions for this job; ask an administrator",
+        actor.0
     ))
 }

@@ -4,7 +4,6 @@
 mod deleted;
 mod diskless;
 mod disks;
-mod earlier_schemas;
 pub(super) mod encryption;
 mod host_keys;
 mod status;
@@ -24,7 +23,7 @@ use crate::command::{Effect, LifecycleCommand, Rejection};
 use crate::event::{Action, Subject};
 use crate::journal::Act;
 use crate::rules::check_reason;
-use crate::{Feature, Lifecycle, ServiceNote};
+use crate::{Lifecycle, ServiceNote};
 
 impl State {
     /// The lifecycle of a machine.
@@ -32,14 +31,10 @@ impl State {
         if let Some(known) = self.lifecycles.present.get(&machine) {
             return Cow::Borrowed(known);
         }
-        let mut blank = Lifecycle {
+        Cow::Owned(Lifecycle {
             machine,
             ..Lifecycle::default()
-        };
-        if !self.supports(Feature::Lifecycle) {
-            blank.disk = self.disk_from_installs(machine).unwrap_or_default();
-        }
-        Cow::Owned(blank)
+        })
     }
 
     /// Set while a machine is in maintenance.
@@ -135,7 +130,7 @@ impl State {
         self.put_lifecycle(lifecycle);
     }
 
-    fn put_lifecycle(&mut self, lifecycle: Lifecycle) {
+    pub(super) fn put_lifecycle(&mut self, lifecycle: Lifecycle) {
         let key = RowKey::Lifecycle(lifecycle.machine);
         self.put(key, Some(Row::Lifecycle(Arc::new(lifecycle))));
     }

@@ -17,6 +17,7 @@ mod interfaces;
 mod jobs;
 mod lifecycle;
 mod load;
+mod migrate;
 mod objects;
 mod power;
 mod read;

@@ -26,7 +26,7 @@ use crate::command::{Claimant, Effect, PowerCommand, Rejection};
 use crate::event::{Action, Subject};
 use crate::rules::{check_name, invalid};
 use crate::{
-    Alert, AlertKind, Batch, Bmc, BmcChange, BmcIdentity, Ended, Feature, Machine, NodeId, Power,
+    Alert, AlertKind, Batch, Bmc, BmcChange, BmcIdentity, Ended, Machine, NodeId, Power,
     PowerAction, PowerOrder, PowerPhase, PowerStep, Reading, Timestamp, Turn,
 };
 
@@ -215,11 +215,10 @@ impl State {
             .open_order()
             .filter(|open| open.action != PowerAction::Eject);
         let refusal = match open {
-            _ if machine.bmc.is_none() => machine.lacks_bmc(self),
+            _ if machine.bmc.is_none() => machine.lacks_bmc(),
             _ if self.is_paused() => PAUSED.to_owned(),
             Some(open) => format!(
-                "machine `{name}` has {} ({}); wait for it, or run `muster machines power cancel {name}`",
-                self.wording("an open power order", "a pending power action"),
+                "machine `{name}` has a pending power action ({}); wait for it, or run `muster machines power cancel {name}`",
                 open.action
             ),
             None => {
@@ -232,9 +231,7 @@ impl State {
                     ..order
                 };
                 cleanup::hand_over_start(&mut known, &mut order);
-                if self.supports(Feature::AuditedTransitions) {
-                    self.abandon_power(context, uuid, "another power action has replaced it");
-                }
+                self.abandon_power(context, uuid, "another power action has replaced it");
                 self.write_power(
                     context,
                     Power {
@@ -290,7 +287,8 @@ impl State {
             let field = "bmc".to_owned();
             return Err(Rejection::Invalid { field, problem });
         }
-        self.check_controller(&power, identity)
+        power
+            .check_identity(identity)
             .or_else(|problem| refuse(&problem.detail))?;
         if power.identity == BmcIdentity::default() {
             power.identity = identity.clone();
@@ -300,9 +298,8 @@ impl State {
         }
         power.may_flash |= order.action == PowerAction::Firmware;
         power.has_media |= order.change.as_deref() == Some(&BmcChange::VirtualMedia);
-        order.has_powered_off |= self.supports(Feature::PowerCleanup)
-            && matches!(step, PowerStep::Off | PowerStep::Shutdown)
-            && !order.action.ends_off();
+        order.has_powered_off |=
+            matches!(step, PowerStep::Off | PowerStep::Shutdown) && !order.action.ends_off();
         (order.phase, order.step) = (PowerPhase::Running, Some(step));
         power.turn = Some(Turn {
             id: context.revision,
@@ -533,11 +530,7 @@ impl State {
 
     fn forget_controller(&mut self, context: Context<'_>, machine: Uuid) {
         self.forget_health(machine);
-        self.abandon_power(
-            context,
-            machine,
-            &format!("the {} of the machine was changed", self.bmc_word()),
-        );
+        self.abandon_power(context, machine, "the BMC of the machine was changed");
         let power = Power {
             state: None,
             seen_at: None,
@@ -550,9 +543,6 @@ impl State {
 
     /// Keeps a restored cluster from acting. What its backup says about machines may be old.
     pub(super) fn pause(&mut self, context: Context<'_>) {
-        if !self.supports(Feature::Jobs) {
-            return;
-        }
         self.set_paused(true);
         self.pause_jobs(context);
         self.doubt_pools(context);
@@ -594,7 +584,7 @@ impl State {
         }
         let stranger = reading
             .state
-            .and_then(|_| self.check_controller(&power, &reading.identity).err());
+            .and_then(|_| power.check_identity(&reading.identity).err());
         let seen = reading
             .state
             .filter(|(_, at)| stranger.is_none() && Some(*at) >= power.seen_at);

@@ -54,9 +54,9 @@ pub enum RowKey {
     Lock(Uuid),
     /// The timeline of a machine, by the UUID of the machine.
     Timeline(Uuid),
-    /// The fields that the last apply wrote into an object, by its kind, key and set. Since schema 3.
+    /// The fields that the last apply wrote into an object, by its kind, key and set.
     Applied(ObjectKind, String),
-    /// An entry in the tail of the journal, by its number. Since schema 4, like all that follow.
+    /// An entry in the tail of the journal, by its number.
     Tail(Stream, u64),
     /// A sealed file of the journal, by the number of its first entry.
     JournalFile(Stream, u64),
@@ -66,7 +66,7 @@ pub enum RowKey {
     ProviderKeys(String),
     /// A param that was secure and is no longer, by its name. The journal may have values of it from before that.
     FormerSecret(String),
-    /// The power of a machine, by its UUID. Since schema 5, like all that follow.
+    /// The power of a machine, by its UUID.
     Power(Uuid),
     /// A discovered machine, by the MAC that it booted from.
     Discovered(Mac),
@@ -86,23 +86,23 @@ pub enum RowKey {
     Output(u64, Uuid, String),
     /// The agents of a machine, by its UUID.
     Agents(Uuid),
-    /// A machine in a pool, by its UUID. Since schema 6, like all that follow.
+    /// A machine in a pool, by its UUID.
     Pooled(Uuid),
     /// A claim, by its holder and its pool.
     Claim(String, String),
-    /// A machine that was deleted before it was erased, by the UUID that it had. Since schema 7.
+    /// A machine that was deleted before it was erased, by the UUID that it had.
     Unerased(Uuid),
-    /// A machine that has left its pool. Since schema 7.
+    /// A machine that has left its pool.
     PoolExit(Uuid),
-    /// The hardware health and the firmware of a machine, by its UUID. Since schema 7.
+    /// The hardware health and the firmware of a machine, by its UUID.
     Health(Uuid),
-    /// The address of a changed reservation. Since schema 8.
+    /// The address of a changed reservation.
     BlockedAddress(Ipv4Addr),
-    /// The lifecycle of a machine, by its UUID. Since schema 8.
+    /// The lifecycle of a machine, by its UUID.
     Lifecycle(Uuid),
-    /// A deleted machine, by the UUID that it had and the revision of its deletion. Since schema 8.
+    /// A deleted machine, by the UUID that it had and the revision of its deletion.
     DeletedMachine(Uuid, Revision),
-    /// A machine or profile whose static addresses a tenant has set. Since schema 8.
+    /// A machine or profile whose static addresses a tenant has set.
     TenantNetwork(NetworkSource),
 }
 

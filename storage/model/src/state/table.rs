@@ -118,22 +118,22 @@ pub struct Meta {
     /// Since when all members have supported a newer schema than the present one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub raisable_since: Option<Timestamp>,
-    /// When the time last jumped so far that it may be wrong. Since schema 4.
+    /// When the time last jumped so far that it may be wrong.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub jumped_at: Option<Timestamp>,
-    /// See [`State::time_set_back`]. Since schema 5.
+    /// See [`State::time_set_back`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub set_back: Option<u64>,
-    /// See [`State::is_paused`]. Since schema 5.
+    /// See [`State::is_paused`].
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub paused: bool,
-    /// The highest number of a job that somebody has deleted, so that no number comes twice. Since schema 6.
+    /// The highest number of a job that somebody has deleted, so that no number comes twice.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub deleted_job: Option<u64>,
-    /// The write that has turned `reservations_without_quorum` off, while a node may not have it. Since schema 8.
+    /// The write that has turned `reservations_without_quorum` off, while a node may not have it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub without_quorum_ended: Option<Revision>,
-    /// See [`State::unconfirmed_nodes`]. Since schema 8.
+    /// See [`State::unconfirmed_nodes`].
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unconfirmed_nodes: Vec<RemovedNode>,
 }
@@ -176,7 +176,7 @@ pub struct ClusterIdentity {
     /// The keyring, ordered by number. New secrets are encrypted with the last key. The others only decrypt.
     #[serde(default)]
     pub keyring: Vec<SealedKey>,
-    /// How often the members' key has been replaced, which encrypts all these keys. Since schema 8, as are the next fields.
+    /// How often the members' key has been replaced, which encrypts all these keys.
     #[serde(default, skip_serializing_if = "is_first_generation")]
     pub keyring_generation: u32,
     /// The authority that is to replace this one.
@@ -185,7 +185,7 @@ pub struct ClusterIdentity {
     /// The digest of the first authority, once that has been replaced.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub first_ca_sha256: Option<Sha256>,
-    /// How the key of the authority follows from those of the former ones (ADR 51). Since schema 9, as are the next fields.
+    /// How the key of the authority follows from those of the former ones (ADR 51).
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub ca_succession: String,
     /// The last time that old keys or the old authority were dropped.
@@ -222,10 +222,10 @@ pub struct NextAuthority {
     pub key_sealed: Octets,
     /// When the rotation began.
     pub since: Timestamp,
-    /// What [`ClusterIdentity::ca_succession`] becomes when this authority takes over. Since schema 9.
+    /// What [`ClusterIdentity::ca_succession`] becomes when this authority takes over.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub succession: String,
-    /// Whether a node has left the cluster with its key. Since schema 9.
+    /// Whether a node has left the cluster with its key.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_exposed: bool,
 }
@@ -382,12 +382,21 @@ impl State {
         }
     }
 
-    /// Deletes the oldest events if there are too many. Returns the revision of the last one that it deleted.
+    /// Deletes the oldest events if there are too many, or if they take too much memory. Returns the revision of the last one
+    /// that it deleted.
     pub(super) fn trim_history(&mut self) -> Option<Revision> {
+        self.trim_history_while(|state| state.is_overspent(Budget::Events))
+    }
+
+    /// Deletes the oldest events while there are too many, or while `is_costly` holds.
+    pub(super) fn trim_history_while(
+        &mut self,
+        is_costly: impl Fn(&Self) -> bool,
+    ) -> Option<Revision> {
         let mut forgotten = None;
         while self.events.len() > EVENTS_MAX
             || self.events_octets > EVENTS_OCTETS_MAX
-            || self.is_overspent(Budget::Events)
+            || is_costly(self)
         {
             let Some(oldest) = self.events.front() else {
                 break;
@@ -420,10 +429,11 @@ impl State {
         // A row that needs a newer schema would be unreadable for nodes with an older version. The rule that writes
         // it must check the schema first.
         debug_assert!(
-            value
-                .as_deref()
-                .and_then(<[u8]>::first_chunk)
-                .is_none_or(|number| u16::from_be_bytes(*number) <= self.schema()),
+            self.cluster.is_none()
+                || value
+                    .as_deref()
+                    .and_then(<[u8]>::first_chunk)
+                    .is_none_or(|number| u16::from_be_bytes(*number) <= self.schema()),
             "{key:?} needs a newer schema than that of the cluster"
         );
         let stored = value.as_ref().map(|value| Stored {

@@ -1,4 +1,4 @@
-//! How nodes reach the serial console of a BMC by SSH. Since schema 7.
+//! How nodes reach the serial console of a BMC by SSH.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

@@ -4,11 +4,11 @@ use std::fmt;
 use std::net::Ipv4Addr;
 use std::str::FromStr;
 
+use muster_agent_protocol::plain_dashes;
 use schemars::JsonSchema;
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 
 use super::address::parse_network;
-use super::ids::plain_dashes;
 
 /// A range of addresses, first and last included. It is written as `10.77.0.100-10.77.0.199` or as a single address.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, JsonSchema)]

@@ -7,7 +7,6 @@ use crate::access::dependents::Dependents;
 use crate::access::texts::{computed_names, rendered, template_names};
 use crate::access::{Rights, Scope, Target, Verb};
 use crate::command::PutMode;
-use crate::compat::added_steps;
 use crate::{
     Agents, Content, Mac, Machine, Object, ObjectKind, Reference, Reservation, State, Task,
 };
@@ -240,7 +239,7 @@ impl Check<'_> {
             ObjectKind::Machine => self
                 .machine(reference.key.parse().unwrap_or_default())
                 .map(drop),
-            kind => match added_steps::covering(self.state, reference) {
+            kind => match self.state.covering_step(reference) {
                 Some(older) if self.rights.may(Verb::Use, &Target::named(kind, older)) => Ok(()),
                 _ => self
                     .rights

@@ -150,10 +150,7 @@ impl Check<'_> {
 
     /// A machine is not switched while another one has the serial that its controller says.
     fn is_foreign_serial(&self, serial: &str) -> bool {
-        let machines = self
-            .state
-            .mark_of_serial(serial)
-            .map(|it| self.state.machines_with_serial(&it));
+        let machines = Mark::of_real_serial(serial).map(|it| self.state.machines_with_serial(&it));
         let expected = self.state.expected(serial);
         machines.into_iter().flatten().any(|it| !self.writes(it))
             || expected.is_some_and(|it| !self.writes_expected(it))

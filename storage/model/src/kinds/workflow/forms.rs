@@ -16,7 +16,7 @@ use crate::records::Delegation;
 pub enum On {
     /// Those with all of these labels.
     Labels(BTreeMap<String, String>),
-    /// Those that this selector chooses. Since schema 6.
+    /// Those that this selector chooses.
     Selector(String),
 }
 
@@ -25,11 +25,11 @@ pub enum On {
 pub enum AtOnce {
     /// So many.
     Number(u32),
-    /// [`AtOnce::ALL`], or `$PARAM`. Since schema 6.
+    /// [`AtOnce::ALL`], or `$PARAM`.
     Word(String),
 }
 
-/// Which machine does a step for another one. Since schema 6.
+/// Which machine does a step for another one.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(untagged)]
 pub enum DelegateTo {

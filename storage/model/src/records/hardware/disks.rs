@@ -5,7 +5,7 @@ use std::ops::RangeInclusive;
 use serde_json::Value;
 
 use super::{Disk, Hardware};
-use crate::{Feature, listing};
+use crate::listing;
 
 /// The param that names the disks of an install.
 pub const INSTALL_DISK: &str = "install-disk";
@@ -21,9 +21,23 @@ pub enum DiskChoice<'a> {
     Unknown,
 }
 
-impl Hardware {
+/// Finds the disks of a machine that selectors mean.
+pub trait ChooseDisks {
     /// The disks that this value of the param chooses.
-    pub fn choose_disks(&self, param: Option<&Value>, schema: u16) -> DiskChoice<'_> {
+    fn choose_disks(&self, param: Option<&Value>) -> DiskChoice<'_>;
+
+    /// Whether a selector is a name such as `/dev/sda`, which the kernel may give to a disk outside `chosen` at the next boot.
+    fn may_mean_another_disk(&self, selector: &Value, chosen: &[&Disk]) -> bool;
+
+    /// A problem, followed by some of the disks.
+    fn with_disks(&self, problem: String) -> String;
+
+    /// The disks that fit a selector. None if only the installer can tell.
+    fn fitting(&self, item: &Value) -> Option<Vec<&Disk>>;
+}
+
+impl ChooseDisks for Hardware {
+    fn choose_disks(&self, param: Option<&Value>) -> DiskChoice<'_> {
         let wanted = match param {
             Some(Value::Array(items)) => items.iter().collect(),
             one => vec![one.unwrap_or(&Value::Null)],
@@ -39,15 +53,13 @@ impl Hardware {
                 return DiskChoice::Unknown;
             }
             if fitting.len() != needed {
-                return DiskChoice::Stops(self.why_not(item, fitting.len()));
+                return DiskChoice::Stops(why_not(self, item, fitting.len()));
             }
             chosen.extend(fitting);
         }
         chosen.sort_by_key(|it| &it.name);
         chosen.dedup();
-        if Feature::UnusableDisks.is_in(schema)
-            && let Some(why) = why_unusable(&chosen, &wanted)
-        {
+        if let Some(why) = why_unusable(&chosen, &wanted) {
             return DiskChoice::Stops(why);
         }
         match chosen.len() == wanted.len() {
@@ -58,22 +70,7 @@ impl Hardware {
         }
     }
 
-    /// The disk with this serial.
-    pub fn disk_with_serial(&self, serial: &str) -> Option<&Disk> {
-        self.disks.iter().find(|disk| disk.key() == serial)
-    }
-
-    /// Whether a disk has a serial that only other paths to it share.
-    pub fn is_named_by_serial(&self, disk: &Disk) -> bool {
-        let mut same = self
-            .disks
-            .iter()
-            .filter(|other| other.serial == disk.serial);
-        !disk.serial.is_empty() && same.all(|other| other == disk || other.is_same_device(disk))
-    }
-
-    /// Whether a selector is a name such as `/dev/sda`, which the kernel may give to a disk outside `chosen` at the next boot.
-    pub fn may_mean_another_disk(&self, selector: &Value, chosen: &[&Disk]) -> bool {
+    fn may_mean_another_disk(&self, selector: &Value, chosen: &[&Disk]) -> bool {
         let path = selector.get("path").unwrap_or(selector).as_str();
         let Some(name) = path.and_then(|path| path.strip_prefix("/dev/")) else {
             return false;
@@ -85,19 +82,7 @@ impl Hardware {
             .any(|disk| !disk.removable && has_same_driver(disk) && !chosen.contains(&disk))
     }
 
-    fn why_not(&self, item: &Value, count: usize) -> String {
-        let problem = match (item, count) {
-            (Value::Null, _) => {
-                format!("it has {count} disks, and param `{INSTALL_DISK}` names none")
-            }
-            (_, 0) => format!("no disk fits {item} of param `{INSTALL_DISK}`"),
-            _ => format!("{count} disks fit {item} of param `{INSTALL_DISK}`"),
-        };
-        self.with_disks(problem)
-    }
-
-    /// A problem, followed by some of the disks.
-    pub(crate) fn with_disks(&self, problem: String) -> String {
+    fn with_disks(&self, problem: String) -> String {
         let disks = Vec::from_iter(self.disks.iter().take(8).map(Disk::to_string));
         match disks.is_empty() {
             true => problem,
@@ -105,8 +90,7 @@ impl Hardware {
         }
     }
 
-    /// The disks that fit a selector. None if only the installer can tell.
-    pub(crate) fn fitting(&self, item: &Value) -> Option<Vec<&Disk>> {
+    fn fitting(&self, item: &Value) -> Option<Vec<&Disk>> {
         let (key, value) = match item {
             Value::Null => ("any", item),
             Value::Object(fields) => fields
@@ -162,6 +146,17 @@ impl Hardware {
     }
 }
 
+fn why_not(hardware: &Hardware, item: &Value, count: usize) -> String {
+    let problem = match (item, count) {
+        (Value::Null, _) => {
+            format!("it has {count} disks, and param `{INSTALL_DISK}` names none")
+        }
+        (_, 0) => format!("no disk fits {item} of param `{INSTALL_DISK}`"),
+        _ => format!("{count} disks fit {item} of param `{INSTALL_DISK}`"),
+    };
+    hardware.with_disks(problem)
+}
+
 /// Only the installer can tell whether multipath holds a single path.
 fn why_unusable(chosen: &[&Disk], wanted: &[&Value]) -> Option<String> {
     if let Some(why) = chosen.iter().find_map(|disk| disk.why_unusable()) {
@@ -208,63 +203,4 @@ fn megabytes(text: &str) -> Option<RangeInclusive<u64>> {
 /// Names some disks in a message.
 pub(crate) fn listed_serials<'a>(serials: impl IntoIterator<Item = &'a str>) -> String {
     listing::some_of(serials.into_iter().map(|serial| format!("`{serial}`")), 8)
-}
-
-impl Disk {
-    /// Whether it is neither a SAN nor a USB disk.
-    pub fn is_built_in(&self) -> bool {
-        !self.removable && !self.remote
-    }
-
-    /// Its serial, or else its name.
-    pub fn key(&self) -> &str {
-        if self.serial.is_empty() {
-            &self.name
-        } else {
-            &self.serial
-        }
-    }
-
-    /// Its size, rounded down.
-    pub fn mebibytes(&self) -> i64 {
-        i64::try_from(self.size_mb.saturating_mul(1_000_000) >> 20).unwrap_or(i64::MAX)
-    }
-
-    /// Its model and serial, as far as they are known.
-    pub fn labels(&self) -> Vec<String> {
-        [("", &self.model), ("serial ", &self.serial)]
-            .into_iter()
-            .filter(|(_, text)| !text.is_empty())
-            .map(|(label, text)| format!("{label}{text}"))
-            .collect()
-    }
-
-    /// Whether both are paths to one disk.
-    pub(crate) fn is_same_device(&self, other: &Self) -> bool {
-        !self.wwn.is_empty() && (&self.wwn, &self.serial) == (&other.wwn, &other.serial)
-    }
-
-    pub(crate) fn why_unusable(&self) -> Option<String> {
-        self.firmware_raid.then(|| {
-            format!(
-                "{} was a member of a firmware RAID at the last discovery; delete the array, and discover the machine again",
-                self.name
-            )
-        })
-    }
-}
-
-impl std::fmt::Display for Disk {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(
-            f,
-            "{}, {}.{} GB",
-            self.name,
-            self.size_mb / 1000,
-            self.size_mb % 1000 / 100
-        )?;
-        self.labels()
-            .iter()
-            .try_for_each(|label| write!(f, ", {label}"))
-    }
 }

@@ -1,38 +1,12 @@
-//! What a machine is recognised by, and the values that mean nothing.
+//! What a machine is recognised by.
 
 use std::ops::RangeInclusive;
 
+use muster_agent_protocol::serials::{indexed_serial, indexed_uuid, swap};
 use serde::{Deserialize, Serialize};
-use uuid::Uuid;
 
-use super::{Disk, Hardware, NetworkCard, printable};
-use crate::{Mac, Machine, Power, parse_uuid};
-
-/// What makers leave in place of a serial, in lower case and with only letters and digits.
-const JUNK_SERIALS: &str = "na none null nullstring unknow unknown invalid empty eval notspecified notsettable \
-    notapplicable notavailable defaultstring tobefilledbyoem oemserial enterserial iatpass tulipcomputers \
-    serialnumberxxxxxx systemserialnumber systemserialnumb chassisserialnumber baseboardserialnumber \
-    unspecifiedsystemserialnumber unspecifiedbaseboardserialnumber";
-
-/// More of them, which count as serials up to schema 5.
-const LATER_JUNK_SERIALS: &str = "default oem noserial notprovided serialnumber systemserial productserial \
-    productserialnumber chassisserial type1productserialnumber type2boardserialnumber type3chassisserialnumber";
-
-/// Any six or more characters in a row of one of these are no serial. Since schema 6.
-const COUNTS: [&str; 2] = [
-    "01234567890123456789abcdefghijklmnopqrstuvwxyz",
-    "0123456789abcdef0123456789abcdef",
-];
-
-/// UUIDs that many boards have. The first two are one in both byte orders.
-const JUNK_UUIDS: [u128; 3] = [
-    0x0300_0200_0400_0500_0006_0007_0008_0009,
-    0x0002_0003_0004_0005_0006_0007_0008_0009,
-    0x6ab5_b300_538d_1014_9fb5_b068_4d00_7b53,
-];
-
-/// The drivers of docks, and of the USB link to the controller. Many machines have the same MAC there.
-const JUNK_DRIVERS: [&str; 4] = ["cdc_ether", "rndis_host", "cdc_subset", "cdc_ncm"];
+use super::{Disk, Hardware, is_same_uuid, real_serial, real_uuid};
+use crate::{Mac, Machine, Power};
 
 /// Something that only one machine should have.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -80,9 +54,24 @@ impl Mark {
     }
 }
 
-impl Hardware {
-    /// The marks under which it is indexed and remembered. Up to schema 5, each of them recognises it.
-    pub fn marks(&self) -> impl Iterator<Item = Mark> {
+/// Recognises a machine by its hardware.
+pub(crate) trait HardwareMarks {
+    /// The marks under which it is indexed and remembered.
+    fn marks(&self) -> impl Iterator<Item = Mark>;
+
+    /// The marks that recognise it: no placeholder, no disk on a storage network, and the UUID in both
+    /// byte orders.
+    fn telling_marks(&self) -> Vec<Mark>;
+
+    /// The same, with the byte order of the UUID and the placeholders of a later report. These are no change of parts.
+    fn respelled_as(&self, later: &Self) -> Self;
+
+    /// Whether both say what their boards are, by serial or UUID, and nothing of that is the same.
+    fn has_other_board_than(&self, other: &Self) -> bool;
+}
+
+impl HardwareMarks for Hardware {
+    fn marks(&self) -> impl Iterator<Item = Mark> {
         let own = [
             Mark::of_serial(&self.serial),
             Mark::named("board", indexed_serial(&self.board_serial)),
@@ -94,9 +83,7 @@ impl Hardware {
             .chain(self.macs().map(Mark::of_mac))
     }
 
-    /// The marks that recognise it since schema 6: no placeholder, no disk on a storage network, and the UUID in both
-    /// byte orders.
-    pub(crate) fn telling_marks(&self) -> Vec<Mark> {
+    fn telling_marks(&self) -> Vec<Mark> {
         let uuid = real_uuid(&self.uuid);
         let swapped = indexed_uuid(&self.uuid)
             .filter(|_| uuid.is_some())
@@ -118,8 +105,7 @@ impl Hardware {
             .collect()
     }
 
-    /// The same, with the byte order of the UUID and the placeholders of a later report. These are no change of parts.
-    pub(crate) fn respelled_as(&self, later: &Self) -> Self {
+    fn respelled_as(&self, later: &Self) -> Self {
         let serial = |own: &String, its: &String| match real_serial(own) == real_serial(its) {
             true => its.clone(),
             false => own.clone(),
@@ -135,8 +121,7 @@ impl Hardware {
         }
     }
 
-    /// Whether both say what their boards are, by serial or UUID, and nothing of that is the same.
-    pub(crate) fn has_other_board_than(&self, other: &Self) -> bool {
+    fn has_other_board_than(&self, other: &Self) -> bool {
         let serials = real_serial(&self.board_serial).zip(real_serial(&other.board_serial));
         let uuids = real_uuid(&self.uuid).zip(real_uuid(&other.uuid));
         let are_same = [
@@ -145,70 +130,4 @@ impl Hardware {
         ];
         are_same.contains(&Some(false)) && !are_same.contains(&Some(true))
     }
-}
-
-impl NetworkCard {
-    /// Its MAC, unless other machines may have the same one.
-    pub fn own_mac(&self) -> Option<Mac> {
-        let mac: Mac = self.mac.parse().ok()?;
-        let [first, ..] = mac.0;
-        // Drivers make up addresses that begin with 02. Other local ones are set by hypervisors, and stay.
-        let is_junk = mac.0 == [0; 6] || first & 1 == 1 || first == 2;
-        (!is_junk && !JUNK_DRIVERS.contains(&self.driver.as_str())).then_some(mac)
-    }
-}
-
-/// The serial, unless it is one that makers leave in many machines.
-pub fn real_serial(text: &str) -> Option<String> {
-    let plain = plain(text);
-    let is_junk = plain.len() >= 6 && COUNTS.iter().any(|it| it.contains(&plain))
-        || LATER_JUNK_SERIALS.split_whitespace().any(|it| it == plain);
-    indexed_serial(text).filter(|_| !is_junk)
-}
-
-fn plain(serial: &str) -> String {
-    let kept = serial.chars().filter(char::is_ascii_alphanumeric);
-    kept.map(|c| c.to_ascii_lowercase()).collect()
-}
-
-/// What schema 5 takes for a serial. Its rules depend on this, so it must not change.
-fn indexed_serial(text: &str) -> Option<String> {
-    let plain = plain(text);
-    let digits = ["sn", "sys", "mb"]
-        .iter()
-        .find_map(|it| plain.strip_prefix(it))
-        .unwrap_or(&plain);
-    let counts = ["01234567890123456789", "98765432109876543210"]
-        .iter()
-        .any(|it| it.contains(digits));
-    let is_junk = counts && digits.len() >= 6
-        || plain.chars().all(|c| plain.starts_with(c))
-        || JUNK_SERIALS.split_whitespace().any(|it| it == plain);
-    (!is_junk).then(|| printable(text))
-}
-
-/// The UUID in its usual form, unless it is one that many machines have.
-pub fn real_uuid(text: &str) -> Option<String> {
-    let uuid = indexed_uuid(text)?;
-    (!JUNK_UUIDS.contains(&swap(uuid).as_u128())).then(|| uuid.to_string())
-}
-
-/// Whether two texts are one UUID. An update of the firmware can change the byte order of its first three parts.
-pub(crate) fn is_same_uuid(one: &str, other: &str) -> bool {
-    match (parse_uuid(one), parse_uuid(other)) {
-        (Some(one), Some(other)) => one == other || swap(one) == other,
-        _ => one == other,
-    }
-}
-
-fn swap(uuid: Uuid) -> Uuid {
-    Uuid::from_bytes_le(uuid.into_bytes())
-}
-
-/// What schema 5 takes for a UUID.
-fn indexed_uuid(text: &str) -> Option<Uuid> {
-    let uuid = parse_uuid(text.trim())?;
-    let [first, rest @ ..] = *uuid.as_bytes();
-    let is_junk = rest.iter().all(|it| *it == first) || JUNK_UUIDS.contains(&uuid.as_u128());
-    (!is_junk).then_some(uuid)
 }

@@ -1,4 +1,4 @@
-//! How far one machine has come in a job, and how its steps have ended. Since schema 5.
+//! How far one machine has come in a job, and how its steps have ended.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -39,7 +39,7 @@ pub struct Run {
     pub repeats: u32,
     /// How its attempts have ended, the oldest first.
     pub results: Vec<StepResult>,
-    /// The steps in its groups that it does not do. Since schema 6, as are the next fields.
+    /// The steps in its groups that it does not do.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub left_out: BTreeSet<usize>,
     /// Those of them that it would do, had their condition not been false at the order.
@@ -66,7 +66,7 @@ pub struct Run {
     /// Set if it does the steps of `always` after a failure or a cancel, or has done them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub failure: Option<Failure>,
-    /// The diskless bootenv that the machine was configured with before a step `boot`. Since schema 9.
+    /// The diskless bootenv that the machine was configured with before a step `boot`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub diskless_bootenv: Option<String>,
 }
@@ -113,7 +113,7 @@ pub enum RunPhase {
     Dropped,
     /// Somebody has taken it out of the job.
     Cancelled,
-    /// It has a place, and waits for its turn to reboot, or for the machine that does a step with `one`. Since schema 6.
+    /// It has a place, and waits for its turn to reboot, or for the machine that does a step with `one`.
     Waiting,
 }
 
@@ -155,10 +155,10 @@ pub struct StepResult {
     pub began_at: Timestamp,
     /// When it ended.
     pub ended_at: Timestamp,
-    /// The machine that has done it for this one. Since schema 6.
+    /// The machine that has done it for this one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub delegate: Option<Uuid>,
-    /// The files that the script has sent back. Since schema 6.
+    /// The files that the script has sent back.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub files: Vec<ReturnedFile>,
 }
@@ -215,7 +215,7 @@ pub struct RunChange {
     pub step: usize,
     /// Its phase.
     pub phase: RunPhase,
-    /// The machine that does the step for it. Since schema 6.
+    /// The machine that does the step for it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub delegate: Option<Uuid>,
 }
@@ -288,10 +288,10 @@ impl Run {
 
 impl Log {
     /// How many bytes are kept of the beginning of a log.
-    pub const HEAD: u64 = 1 << 20;
+    pub const HEAD: u64 = muster_agent_protocol::messages::LOG_HEAD;
 
     /// How many bytes are kept of its end.
-    pub const TAIL: u64 = 3 << 20;
+    pub const TAIL: u64 = muster_agent_protocol::messages::LOG_TAIL;
 }
 
 words!(RunPhase: Later = "later", Queued = "queued", Paused = "paused", Ready = "ready", Running = "running", Asking = "asking", Failed = "failed", Interrupted = "interrupted", Done = "done", Dropped = "dropped", Cancelled = "cancelled", Waiting = "waiting");

@@ -1,7 +1,8 @@
-//! What holds for users, roles, providers and webhooks, whoever writes them and however. Since schema 4.
+//! What holds for users, roles, providers and webhooks, whoever writes them and however.
 
 use crate::access::ADMIN;
 use crate::journal::{Proof, Receiver, Stream};
+use crate::schema;
 use crate::state::audit::journal::TAIL_OCTETS_MAX;
 use crate::state::budgets::{Budget, row_cost};
 use crate::state::row::{Row, RowKey};
@@ -10,7 +11,9 @@ use crate::{
     Command, Listed as _, Machine, Object, ObjectKind, Record, Rejection, Role, Session, Settings,
     SiteDhcp, Token, User, Webhook,
 };
-use crate::{Feature, schema};
+
+/// The schema that brought roles. Settings that need only an older one have none of the fields that came with it.
+const SCHEMA_OF_ROLES: u16 = 4;
 
 impl State {
     /// An object with the fields filled in that a write may leave out. So a program that knows no roles removes none.
@@ -23,11 +26,10 @@ impl State {
                     machine.uuid = known.map(|it| it.uuid).unwrap_or_default();
                 }
                 // A file from before its MACs were known must not take them away.
-                if machine.macs.is_empty() && self.may_lack_macs(machine) {
+                if machine.macs.is_empty() && machine.has_real_bmc() {
                     machine.macs = known.map(|it| it.macs.clone()).unwrap_or_default();
                 }
             }
-            _ if !self.supports(Feature::Roles) => {}
             Object::User(user) => {
                 let known = self.user(&user.name);
                 let roles = known.map_or_else(
@@ -42,14 +44,14 @@ impl State {
             }
             Object::Settings(settings) => {
                 let known = self.settings().clone();
-                // Whoever has read these settings and knows schema 4 sends `default_roles` back.
+                // Whoever has read these settings sends `default_roles` back.
                 // The API puts back `dhcp` and `dns_forwarders` for everybody, so they do not tell.
                 let sent = Settings {
                     dhcp: SiteDhcp::default(),
                     dns_forwarders: Vec::new(),
                     ..Settings::clone(settings)
                 };
-                if known.default_roles.is_some() && !Feature::Roles.is_in(schema::needs(&sent)) {
+                if known.default_roles.is_some() && schema::needs(&sent) < SCHEMA_OF_ROLES {
                     (settings.site_names, settings.balancers) = (known.site_names, known.balancers);
                     (settings.journal, settings.syslog) = (known.journal, known.syslog);
                 }
@@ -75,9 +77,7 @@ impl State {
     pub fn merged(&self, object: &Object, actor: &str) -> Object {
         let mut object = object.clone();
         match &mut object {
-            Object::User(user)
-                if self.supports(Feature::Roles) && self.user(&user.name).is_some() =>
-            {
+            Object::User(user) if self.user(&user.name).is_some() => {
                 user.roles.get_or_insert_default();
             }
             Object::Settings(settings) => {
@@ -96,11 +96,9 @@ impl State {
         self.completed(&object, actor)
     }
 
-    /// Stores the built-in roles that the schema has and the state lacks. They are no events, because nobody wrote them.
+    /// Stores the built-in roles that the state lacks. They are no events, because nobody wrote them.
     pub(in crate::state) fn store_built_in_roles(&mut self, context: Context<'_>) {
-        let all = Role::built_in()
-            .into_iter()
-            .chain((self.supports(Feature::Jobs)).then(Role::job_operator));
+        let all = Role::built_in().into_iter().chain([Role::job_operator()]);
         for role in Vec::from_iter(all.filter(|it| self.get::<Role>(&it.name).is_none())) {
             let key = RowKey::Object(ObjectKind::Role, role.name.clone());
             let (revision, at) = (context.revision, context.at);
@@ -112,26 +110,6 @@ impl State {
             };
             self.put(key, Some(Row::Object(Box::new(record))));
         }
-    }
-
-    /// Gives an upgraded cluster roles, so that everything still works that its users and programs did.
-    pub(in crate::state) fn introduce_roles(&mut self, context: Context<'_>) {
-        let roles = Some(vec![ADMIN.to_owned()]);
-        for user in self.all::<User>().cloned().collect::<Vec<_>>() {
-            self.write_object(
-                context,
-                Object::User(User {
-                    roles: roles.clone(),
-                    ..user
-                }),
-            );
-        }
-        let settings = Settings {
-            default_roles: roles,
-            password_min_length: Some(1),
-            ..self.settings().clone()
-        };
-        self.write_object(context, Object::Settings(Box::new(settings)));
     }
 
     /// Refuses a proposal whose user or token was taken back while it was on its way, or that cannot be recorded.
@@ -224,9 +202,7 @@ impl State {
             {
                 self.end_sessions(&old.issuer, None, None);
             }
-            (_, Some(Object::Param(old)))
-                if self.supports(Feature::Roles) && old.secure && !self.is_secure(key) =>
-            {
+            (_, Some(Object::Param(old))) if old.secure && !self.is_secure(key) => {
                 if !self.journal.former_secrets.contains_key(key) {
                     self.check_room(Budget::FormerSecrets, 0, row_cost(&key))?;
                 }

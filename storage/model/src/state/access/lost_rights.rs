@@ -1,4 +1,4 @@
-//! What a right has started ends with it. Since schema 6.
+//! What a right has started ends with it.
 //!
 //! The proposal that takes a right away also pauses the jobs that rest on it, and ends the tokens for agents and nodes
 //! and the orders that have not begun. So no script starts in between. This makes the rights that are asked here a part
@@ -11,7 +11,7 @@ use uuid::Uuid;
 use crate::access::{ADMIN, Rights, Scope, Target, Verb};
 use crate::state::row::{Row, RowKey};
 use crate::state::table::{Context, State};
-use crate::{Actor, Feature, InstallPhase, Job, Machine, Object, PowerPhase, Run, User};
+use crate::{Actor, InstallPhase, Job, Machine, Object, PowerPhase, Run, User};
 
 /// The names of users that no longer exist.
 type Deleted = BTreeSet<String>;
@@ -24,8 +24,6 @@ struct Changed {
     deleted: Deleted,
     /// The machines that have other labels or another name.
     relabelled: BTreeSet<Uuid>,
-    /// Whether it has switched the cluster to these rules.
-    schema: bool,
 }
 
 /// Nodes and rules, whose names look like `rule:NAME`, have no rights that could end. Root on the socket of a node has
@@ -38,8 +36,7 @@ pub(in crate::state) fn can_lose_rights(actor: &Actor) -> bool {
 impl State {
     /// The user of a proposal, to be stored with what it starts.
     pub(in crate::state) fn starter(&self, context: Context<'_>) -> Option<Actor> {
-        let is_user =
-            self.supports(Feature::WorkEndsWithPermission) && self.user(&context.actor.0).is_some();
+        let is_user = self.user(&context.actor.0).is_some();
         is_user.then(|| context.actor.clone())
     }
 
@@ -51,7 +48,7 @@ impl State {
         runs: impl Iterator<Item = &'a Run>,
     ) -> bool {
         let may = |rights: &Rights| rights.check_steps(self, job, runs).is_ok();
-        self.supports(Feature::WorkEndsWithPermission) && self.has_lost(actor, &Deleted::new(), may)
+        self.has_lost(actor, &Deleted::new(), may)
     }
 
     /// Those of these machines on which a user may run scripts. Their labels may have changed since an order.
@@ -88,13 +85,7 @@ impl State {
 
     /// Ends what rests on the rights that the present proposal has taken away.
     pub(in crate::state) fn follow_rights(&mut self, context: Context<'_>) {
-        if !self.supports(Feature::WorkEndsWithPermission) {
-            return;
-        }
         let changed = self.changed_rights();
-        if changed.schema {
-            self.hold_older_jobs(context);
-        }
         let machines = match changed.accounts {
             true => self.machines_by_uuid.keys().copied().collect(),
             false => changed.relabelled,
@@ -112,12 +103,8 @@ impl State {
     fn changed_rights(&self) -> Changed {
         let mut changed = Changed::default();
         for (_, before) in &self.undo {
-            match before {
-                Some(Row::Meta(old)) => {
-                    changed.schema |= !Feature::WorkEndsWithPermission.is_in(old.schema)
-                }
-                Some(Row::Object(old)) => self.note_change(&old.object, &mut changed),
-                _ => {}
+            if let Some(Row::Object(old)) = before {
+                self.note_change(&old.object, &mut changed);
             }
         }
         changed
@@ -149,19 +136,13 @@ impl State {
         !new.disabled && self.roles_of(old).all(|it| roles.contains(it))
     }
 
-    /// Pauses the jobs whose users have lost their rights under an older schema.
-    fn hold_older_jobs(&mut self, context: Context<'_>) {
-        let deleted: Deleted = self
-            .all_jobs()
-            .map(|(job, _)| &job.ordered_by)
-            .filter(|it| can_lose_rights(it) && self.user(&it.0).is_none())
-            .map(|it| it.0.clone())
-            .collect();
-        let machines: BTreeSet<Uuid> = self.machines_by_uuid.keys().copied().collect();
-        self.hold_jobs(context, &machines, &deleted);
-    }
-
-    fn hold_jobs(&mut self, context: Context<'_>, machines: &BTreeSet<Uuid>, deleted: &Deleted) {
+    /// Pauses the jobs on these machines whose users lack the permissions for them.
+    pub(in crate::state) fn hold_jobs(
+        &mut self,
+        context: Context<'_>,
+        machines: &BTreeSet<Uuid>,
+        deleted: &Deleted,
+    ) {
         let mut by_job = BTreeMap::<u64, Vec<&Run>>::new();
         for run in machines.iter().flat_map(|uuid| self.open_runs_of(*uuid)) {
             by_job.entry(run.job).or_default().push(run);
@@ -175,9 +156,8 @@ impl State {
             let may = |rights: &Rights| rights.check_steps(self, job, runs.iter().copied()).is_ok();
             if self.has_lost(user, deleted, may) {
                 let why = format!(
-                    "user `{}` no longer has the {} for it; somebody who has them can run `muster jobs resume {id}`",
-                    user.0,
-                    self.wording("rights", "permissions")
+                    "user `{}` no longer has the permissions for it; somebody who has them can run `muster jobs resume {id}`",
+                    user.0
                 );
                 lost.push((id, first.machine, why));
             }
@@ -196,9 +176,7 @@ impl State {
             };
             state.has_lost(actor, deleted, may)
         };
-        let permission = self.wording("right", "permission");
-        let why =
-            |actor: &Actor| format!("user `{}` no longer has the {permission} for it", actor.0);
+        let why = |actor: &Actor| format!("user `{}` no longer has the permission for it", actor.0);
 
         let inviter = self
             .agents_of(machine)
@@ -209,7 +187,7 @@ impl State {
         if let Some(install) = self.active_install(machine).cloned()
             && install.phase == InstallPhase::Armed
             // A person decides about one from before a restore.
-&& !(install.is_suspended() && self.supports(Feature::GuardedClaims))
+            && !install.is_suspended()
             && has_lost(self, &install.ordered_by, Verb::Install)
         {
             let said = why(&install.ordered_by);

@@ -6,8 +6,8 @@ use crate::state::budgets::{Budget, row_cost};
 use crate::state::row::{Row, RowKey};
 use crate::state::table::{Context, State};
 use crate::{
-    Effect, Feature, Identity, JoinToken, Object, ObjectKind, Provider, ProviderKeys, Rejection,
-    Role, Session, Sha256, Timestamp, Token, User,
+    Effect, Identity, JoinToken, Object, ObjectKind, Provider, ProviderKeys, Rejection, Role,
+    Session, Sha256, Timestamp, Token, User,
 };
 
 /// The longest name of a token, in bytes.
@@ -92,7 +92,7 @@ impl State {
             return Err(full);
         }
         self.put_token(Token {
-            created_at: self.supports(Feature::Roles).then_some(context.at),
+            created_at: Some(context.at),
             ..token.clone()
         });
         Ok(Effect::Done)
@@ -106,8 +106,7 @@ impl State {
 
     fn check_room_for_token(&self, token: &Token) -> Result<(), Rejection> {
         let needed = row_cost(token);
-        if self.supports(Feature::Budgets) && self.spent(Budget::Tokens) > Budget::Tokens.size() / 2
-        {
+        if self.spent(Budget::Tokens) > Budget::Tokens.size() / 2 {
             let own = self.tokens().filter(|it| it.user == token.user);
             if needed + own.map(row_cost).sum::<u64>() > SHARE_MAX {
                 return Err(Rejection::Conflict(format!(

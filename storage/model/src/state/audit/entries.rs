@@ -15,8 +15,7 @@ use crate::state::NetworkSource;
 use crate::state::row::{Row, RowKey};
 use crate::state::table::{Context, State};
 use crate::{
-    Command, Effect, Feature, JobPhase, Lease, LeaseState, Object, ObjectKind, Revision, RunChange,
-    RunPhase,
+    Command, Effect, JobPhase, Lease, LeaseState, Object, ObjectKind, Revision, RunChange, RunPhase,
 };
 
 impl Context<'_> {
@@ -56,9 +55,7 @@ impl State {
     pub(in crate::state) fn append_act(&mut self, context: Context<'_>, act: Act) {
         let stream = match (&act.subject, act.outcome) {
             (Some(subject), _) if matches!(**subject, Subject::Alert(_)) => Stream::Alerts,
-            (_, Ending::Done) if self.supports(Feature::DetailedAudit) && is_fetch(&act) => {
-                Stream::Machines
-            }
+            (_, Ending::Done) if is_fetch(&act) => Stream::Machines,
             (_, Ending::Done) => Stream::Audit,
             (_, Ending::Refused | Ending::Failed) => Stream::Refusals,
         };
@@ -74,7 +71,8 @@ impl State {
 
     /// Records a proposal that was applied.
     pub(in crate::state) fn audit(&mut self, context: Context<'_>, command: &Command) {
-        if !self.supports(Feature::Roles) {
+        // The journal begins with the founding.
+        if self.cluster.is_none() {
             return;
         }
         if let Command::SetTimeBack { to } = command {
@@ -100,7 +98,7 @@ impl State {
         });
         let unmarked = BTreeSet::from_iter(unmarked);
         let of_command = self.act_of_command(context, command);
-        let of_changes = self.acts_of_changes(context, &before, of_command.as_ref());
+        let of_changes = self.acts_of_transitions(context, &before, of_command.as_ref());
         let mut acts = Vec::from_iter(of_command);
         let mut tenures = Vec::new();
         let is_rename = matches!(command, Command::RenameMachine(_));
@@ -123,9 +121,6 @@ impl State {
 
     /// A revert or an undelete reads this, so that the addresses stay a tenant's.
     fn note_tenant_networks(&self, acts: &mut [Act], unmarked: &BTreeSet<NetworkSource>) {
-        if !self.supports(Feature::RestoredTenantNetworks) {
-            return;
-        }
         for act in acts {
             if let Some(Subject::Object(object)) = act.subject.as_deref() {
                 act.tenant_network = self.has_tenant_network(object, unmarked);
@@ -133,23 +128,7 @@ impl State {
         }
     }
 
-    fn acts_of_changes(
-        &self,
-        context: Context<'_>,
-        before: &RowsBefore<'_>,
-        of_command: Option<&Act>,
-    ) -> Vec<Act> {
-        if self.supports(Feature::AuditedTransitions) {
-            return self.acts_of_transitions(context, before, of_command);
-        }
-        self.changes
-            .iter()
-            .filter_map(|change| self.act_of_event(context, change.action, &change.subject))
-            .collect()
-    }
-
     fn append_acts(&mut self, context: Context<'_>, command: &Command, acts: Vec<Act>) {
-        let is_fuller = self.supports(Feature::DetailedAudit);
         let moved = self.changes.iter().filter_map(|it| match &it.subject {
             Subject::Run(run) => Some(run.machine),
             _ => None,
@@ -162,7 +141,7 @@ impl State {
                 act.fields.clear();
                 "its secrets are the same, and have a new key".clone_into(&mut act.detail);
             }
-            if is_fuller && matches!(command, Command::SignOn { .. }) && act.kind == "token" {
+            if matches!(command, Command::SignOn { .. }) && act.kind == "token" {
                 act.detail.push_str(Act::OF_SIGN_ON);
             }
             let is_in_job =
@@ -173,21 +152,10 @@ impl State {
                 Some(Subject::Power(it)) => may_be_step && is_in_job(it.machine),
                 _ => false,
             };
-            match is_fuller && is_step {
+            match is_step {
                 true => self.append_entry(context, Stream::Machines, Body::Act(Box::new(act))),
                 false => self.append_act(context, act),
             }
-        }
-    }
-
-    /// Records a pause that no command has asked for, with its reason, in the schemas that do not record every pause.
-    pub(in crate::state) fn audit_hold(&mut self, context: Context<'_>, job: u64) {
-        if !self.supports(Feature::AuditedTransitions)
-            && let Some(status) = self.jobs.statuses.get(&job).cloned()
-        {
-            let detail = status.why.clone();
-            let act = about(context, "paused", &job.to_string(), Subject::Job(status));
-            self.append_act(context, Act { detail, ..act });
         }
     }
 
@@ -237,9 +205,7 @@ impl State {
                 },
                 _ => return None,
             },
-            Command::SignOn { token, .. } if self.supports(Feature::DetailedAudit) => {
-                context.act("signed_on", "user", &token.user)
-            }
+            Command::SignOn { token, .. } => context.act("signed_on", "user", &token.user),
             Command::Job(it) => return self.act_of_job_command(context, it),
             Command::ImportLeases { .. } => Act {
                 detail: format!("{} changes", self.changes.len()),
@@ -278,9 +244,7 @@ impl State {
         let machine = self.machine_with_uuid(*machine)?;
         let mut act = context.act(action, "agent", &machine.name);
         // The proposal cannot say so: with this proof, its actor would have to be a user.
-        if let (JobCommand::Enroll { .. }, Some(origin)) = (command, &mut act.origin)
-            && self.supports(Feature::DetailedAudit)
-        {
+        if let (JobCommand::Enroll { .. }, Some(origin)) = (command, &mut act.origin) {
             origin.proof = Proof::Token;
         }
         Some(Act {
@@ -337,11 +301,7 @@ impl State {
                 self.run_of(change.job, change.machine)?.message()
             }
             // Its last message is about an earlier step.
-            RunPhase::Asking | RunPhase::Cancelled
-                if self.supports(Feature::AuditedTransitions) =>
-            {
-                ""
-            }
+            RunPhase::Asking | RunPhase::Cancelled => "",
             _ => return None,
         };
         let detail = format!("job {}, {}: {message}", job.id, job.work(change.step)?);

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use crate::journal::{Act, Body, Delivery, JournalEntry, JournalFile, Receiver, Stream, TailEntry};
 use crate::state::row::{Digest, Row, RowKey};
 use crate::state::table::{Context, Meta, State};
-use crate::{Effect, Feature, Octets, Rejection, Revision, Sha256, Timestamp};
+use crate::{Effect, Octets, Rejection, Revision, Sha256, Timestamp};
 
 /// The most bytes in the tail of a stream. It grows so large only if no files can be written for a long time. Then users
 /// can write nothing more into the audit record, and the other streams lose their oldest entries.
@@ -89,13 +89,6 @@ impl Journal {
 }
 
 impl State {
-    /// The streams that the schema of the cluster has.
-    pub fn streams(&self) -> Vec<Stream> {
-        let all = Stream::ALL.into_iter();
-        all.filter(|it| *it != Stream::Machines || self.supports(Feature::DetailedAudit))
-            .collect()
-    }
-
     /// The entries in the tail of a stream, from the number `from` on.
     pub fn tail(
         &self,
@@ -151,7 +144,8 @@ impl State {
 
     /// The meta row at a later time.
     pub(in crate::state) fn meta_at(&self, time: Timestamp) -> Meta {
-        let jumps = self.supports(Feature::Roles) && time.secs_since(self.meta.time) > JUMP_SECS;
+        // Before the founding there is no time from which it could jump.
+        let jumps = self.cluster.is_some() && time.secs_since(self.meta.time) > JUMP_SECS;
         Meta {
             time,
             jumped_at: jumps.then_some(time).or(self.meta.jumped_at),
@@ -287,7 +281,7 @@ impl State {
     pub(in crate::state) fn delivered(&mut self, delivery: &Delivery) -> Effect {
         if let Some(mut known) = self.delivery(&delivery.receiver).cloned() {
             // A receiver from before schema 6 lacks a stream.
-            for stream in self.streams() {
+            for stream in Stream::ALL {
                 let reported = delivery.through.get(&stream).copied().unwrap_or_default();
                 let number = known.through.entry(stream).or_default();
                 *number = reported.max(*number);
@@ -304,8 +298,7 @@ impl State {
     /// Lets a new receiver begin with the next entry, and forgets one that no longer exists.
     pub(in crate::state) fn settle_receiver(&mut self, receiver: Receiver, exists: bool) {
         if exists != self.delivery(&receiver).is_some() {
-            let through = self
-                .streams()
+            let through = Stream::ALL
                 .into_iter()
                 .map(|stream| (stream, self.journal_head(stream).0))
                 .collect();

@@ -10,7 +10,7 @@ use crate::event::Subject;
 use crate::journal::Act;
 use crate::state::row::{Row, RowKey};
 use crate::state::table::{Context, State};
-use crate::{Feature, Job, Listed as _, Machine, Object, ObjectKind, Record, Token};
+use crate::{Job, Listed as _, Machine, Object, ObjectKind, Record, Token};
 
 impl State {
     pub(super) fn act_of_row(
@@ -65,15 +65,11 @@ impl State {
                     )
                 })
             }
-            _ if self.supports(Feature::AuditedTransitions) => None,
-            (key, before) => self.act_of_net_transition(context, key, before),
+            _ => None,
         }
     }
 
     fn recorded_params(&self, job: &Job) -> BTreeMap<String, Value> {
-        if !self.supports(Feature::DetailedAudit) {
-            return BTreeMap::new();
-        }
         let mut params = job.params.clone();
         let secure = job.params.keys().filter(|it| self.is_secure(it));
         for name in job.sealed.keys().chain(secure) {

@@ -1,5 +1,5 @@
 //! The audit entries for installs, power actions, locks, pools and jobs. One proposal can take these through several
-//! phases, as a release does that ends at once. Since schema 7 each of these transitions has an entry.
+//! phases, as a release does that ends at once. Each of these transitions has an entry.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -61,31 +61,6 @@ impl State {
         }
         acts.extend(self.acts_of_questions(context));
         acts
-    }
-
-    /// Before `Feature::AuditedTransitions`: the one entry for all that a proposal has done to a row of a machine.
-    pub(super) fn act_of_net_transition(
-        &self,
-        context: Context<'_>,
-        key: &RowKey,
-        before: Option<&Row>,
-    ) -> Option<Act> {
-        let new = match key {
-            RowKey::Install(machine) => self.install(*machine).cloned().map(Subject::Install),
-            RowKey::Lock(machine) => self.lock(*machine).cloned().map(Subject::Lock),
-            RowKey::Power(machine) => {
-                let power = self.power(*machine).cloned();
-                power.map(Box::new).map(Subject::Power)
-            }
-            RowKey::Pooled(machine) => {
-                let pooled = self.pooled(*machine).cloned();
-                pooled.map(Box::new).map(Subject::Pooled)
-            }
-            _ => return None,
-        };
-        let transition = Transition::between(before.and_then(subject_of).as_ref(), new.as_ref())?;
-        let machine = self.machine_with_uuid(transition.machine)?;
-        Some(transition.into_act(context, machine))
     }
 
     /// The machines that the present proposal has deleted.
@@ -284,7 +259,7 @@ fn pool_action(old: &Pooled, new: &Pooled) -> Option<&'static str> {
     })
 }
 
-/// The entry for a job that pauses, goes on or ends by a cancel. All schemas record the other ends.
+/// The entry for a job that pauses, goes on or ends by a cancel. The other ends are recorded as events.
 fn act_of_job_phase(context: Context<'_>, old: &JobStatus, new: &JobStatus) -> Option<Act> {
     let action = match new.phase {
         JobPhase::Paused if (old.phase, &old.why) != (new.phase, &new.why) => "paused",

@@ -9,7 +9,7 @@ use super::timeline::empty;
 use crate::command::{Command, Effect};
 use crate::state::row::{Row, RowKey};
 use crate::state::table::State;
-use crate::{Arch, Feature, Machine};
+use crate::{Arch, Machine};
 
 /// The param that says the architecture of a machine.
 const ARCHITECTURE: &str = "architecture";
@@ -32,8 +32,7 @@ impl State {
     /// A machine that was just discovered has booted before it was known, so nothing of its firmware is stored.
     fn reported_arch(&self, machine: &Machine) -> Option<Arch> {
         let inventory = self.inventory(machine.uuid)?;
-        let said = inventory.sighting.hardware.arch.parse().ok();
-        said.filter(|_| self.supports(Feature::DiscoveredArch))
+        inventory.sighting.hardware.arch.parse().ok()
     }
 
     /// Why a machine cannot follow its plan if it turns out to have this architecture: its bootenv has no medium for it.
@@ -50,10 +49,9 @@ impl State {
         self.timeline(machine.uuid)?.arch
     }
 
-    /// The write that stores what the firmware of a machine says. None if that is known already, or if older nodes
-    /// could not read it.
+    /// The write that stores what the firmware of a machine says. None if that is known already.
     pub fn arch_news(&self, machine: &Machine, arch: Arch) -> Option<Command> {
-        let is_new = self.supports(Feature::FirmwareArch) && self.seen_arch(machine) != Some(arch);
+        let is_new = self.seen_arch(machine) != Some(arch);
         let machine = machine.uuid;
         is_new.then_some(Command::SawArch { machine, arch })
     }

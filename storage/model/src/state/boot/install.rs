@@ -15,9 +15,8 @@ use crate::rules::{check_attempts, check_reason, invalid, not_found};
 use crate::state::row::{Row, RowKey};
 use crate::state::table::{Context, State};
 use crate::{
-    Alert, AlertKind, Attempt, Bootenv, Content, Ended, Feature, Install, InstallPhase, LOCAL,
-    Lock, Machine, MachineClaim, NodeId, Object, ObjectKind, Served, Status, Step, Timestamp,
-    Verdict,
+    Alert, AlertKind, Attempt, Bootenv, Content, Ended, Install, InstallPhase, LOCAL, Lock,
+    Machine, MachineClaim, NodeId, Object, ObjectKind, Served, Status, Step, Timestamp, Verdict,
 };
 
 /// How long after its last script an attempt can continue, if no node reported that it sent the kernel. After this time
@@ -120,8 +119,7 @@ impl State {
         machine: &Machine,
         bootenv: &str,
     ) -> Result<(), Rejection> {
-        let would_be_served = self.supports(Feature::InstallUserData)
-            && self.has_secret_user_data(machine.uuid)
+        let would_be_served = self.has_secret_user_data(machine.uuid)
             && self.is_final_file_secret(machine.uuid, MachineClaim::USER_DATA)
             && self
                 .bootenv(bootenv)
@@ -181,9 +179,10 @@ impl State {
         self.check_unlocked(machine)?;
         self.check_not_being_serviced(uuid)?;
         // A new order takes the place of one that a restore has suspended.
-        let is_in_the_way =
-            |install: &Install| !(self.supports(Feature::MachineUses) && install.is_suspended());
-        if self.active_install(uuid).is_some_and(is_in_the_way) {
+        if self
+            .active_install(uuid)
+            .is_some_and(|install| !install.is_suspended())
+        {
             return Err(Rejection::Conflict(format!(
                 "machine `{0}` is already being installed; to cancel this, run `muster machines cancel {0}`",
                 machine.name

@@ -3,7 +3,7 @@
 
 use serde_json::Value;
 
-use crate::layout::{INSTALL_STORAGE, REMAINING_DISKS, StorageLayout};
+use crate::layout::{INSTALL_STORAGE, StorageLayout};
 use crate::state::lifecycle::encryption::{INSTALL_UNLOCK, binds};
 use crate::state::table::State;
 use crate::{Bootenv, Feature, Machine, ObjectKind};
@@ -32,14 +32,20 @@ impl State {
         if !bootenv.installs {
             return findings;
         }
-        if machine.macs.is_empty() && self.may_lack_macs(machine) {
+        if machine.macs.is_empty() && machine.has_real_bmc() {
             let name = &machine.name;
             findings.errors.push(format!(
                 "its MACs are not known yet; run `muster run take-over {name}`"
             ));
         }
-        findings.errors.extend(self.unread_layout(bootenv, param));
-        findings.errors.extend(self.unread_unlock(bootenv, param));
+        if self.supports(Feature::MinimumCommon) {
+            findings
+                .errors
+                .extend(self.against_outdated_common(bootenv));
+        } else {
+            findings.errors.extend(self.unread_layout(bootenv, param));
+            findings.errors.extend(self.unread_unlock(bootenv, param));
+        }
         self.check_layout(machine, bootenv, param, &mut findings);
         match self.spared_after_install(machine, bootenv, param) {
             Some(why) => findings.errors.push(why),
@@ -57,7 +63,8 @@ impl State {
         bootenv.takes_layout.map(|takes| takes && !is_disk_image)
     }
 
-    /// Whether an installer does not say if it follows a layout. The checks of packs from before schema 9 refuse one themselves.
+    /// Whether an installer does not say if it follows a layout. The copy of a pack from before schema 9
+    /// refuses one in its checks.
     pub fn may_ignore_layout(&self, bootenv: &Bootenv) -> bool {
         bootenv.installs && bootenv.takes_layout.is_none() && !self.has_built_in_checks(bootenv)
     }
@@ -68,6 +75,17 @@ impl State {
             .checks
             .as_ref()
             .is_some_and(|checks| self.builds_on_common(ObjectKind::Template, checks))
+    }
+
+    /// Why an installer cannot be trusted to follow the params of a machine.
+    fn against_outdated_common(&self, bootenv: &Bootenv) -> Option<String> {
+        let common = self.outdated_common()?;
+        self.builds_on_common(ObjectKind::Bootenv, &bootenv.name).then(|| {
+            format!(
+                "content pack `{}` {} is too old, and its installers may ignore params; run `muster content upgrade`",
+                common.name, common.version
+            )
+        })
     }
 
     /// The packs of 0.6.0 would install as if the machine had no layout.
@@ -127,14 +145,6 @@ impl State {
         findings.errors.extend(errors.map(|error| {
             format!("param `{name}`: {error}, and run `muster params set {name} -f FILE {here}`")
         }));
-        let mut selectors = plan.groups.iter().flat_map(|group| &group.selectors);
-        if !self.supports(Feature::RemainingDisks)
-            && selectors.any(|chosen| chosen.selector == REMAINING_DISKS)
-        {
-            findings.errors.push(format!(
-                "`disks: {REMAINING_DISKS}` in param `{name}` needs schema 9; upgrade all nodes, and run `muster cluster finalize`"
-            ));
-        }
     }
 }
 

@@ -64,7 +64,7 @@ impl State {
                 !is_default,
             )
         });
-        let medium = medium.ok_or_else(|| self.no_medium(system, arch))?;
+        let medium = medium.ok_or_else(|| no_medium(system, arch))?;
         match medium.problems(self).first() {
             Some(problem) => Err(format!(
                 "medium `{}`: {problem}; add or import it again",
@@ -95,15 +95,6 @@ impl State {
         let system = self.bootenv(&machine.bootenv)?.system.as_ref()?;
         let medium = self.medium_for_arch(system, Some(machine), self.arch_of(Some(machine)));
         Some(medium.ok()?.name.clone())
-    }
-
-    /// As [`no_medium`]. Jobs store this text, so it must be the same on all versions that know the schema.
-    pub(crate) fn no_medium(&self, system: &str, arch: Option<Arch>) -> String {
-        missing_medium(
-            system,
-            arch,
-            self.wording(" or `muster media import FILE.iso`", HOW_TO_ADD),
-        )
     }
 
     /// The media that can boot a system.
@@ -215,15 +206,13 @@ fn has_url(text: &str, medium: &str) -> bool {
 }
 
 /// Says that an OS has no medium, and how to add one. It does not suggest an ISO, because that of Debian cannot boot
-/// over the network.
+/// over the network. Jobs store this text, so it changes only with a schema.
 pub fn no_medium(system: &str, arch: Option<Arch>) -> String {
-    missing_medium(system, arch, HOW_TO_ADD)
-}
-
-fn missing_medium(system: &str, arch: Option<Arch>, ending: &str) -> String {
     let (of, flag) = match arch {
         Some(arch) => (format!(" on {arch}"), format!(" --arch {arch}")),
         None => Default::default(),
     };
-    format!("there is no medium for `{system}`{of}; run `muster media add {system}{flag}`{ending}")
+    format!(
+        "there is no medium for `{system}`{of}; run `muster media add {system}{flag}`{HOW_TO_ADD}"
+    )
 }

@@ -6,8 +6,8 @@ use super::subnet::BootSubnet;
 use crate::state::table::State;
 use crate::state::{DISCOVERY, no_medium};
 use crate::{
-    Bootenv, ClientKey, Feature, InitrdSource, Install, Kind as _, LOCAL, Mac, Machine, Object,
-    ObjectKind, Reference, Settings,
+    Bootenv, ClientKey, InitrdSource, Install, Kind as _, LOCAL, Mac, Machine, Object, ObjectKind,
+    Reference, Settings,
 };
 
 /// A machine that asks what to boot.
@@ -137,11 +137,9 @@ impl State {
         let key = ClientKey::Mac(mac);
         let leased = || {
             let by_mac = self.leases_of(&key).max_by_key(|it| it.updated_at);
-            let by_id = || {
-                self.identified_lease(mac)
-                    .filter(|_| self.supports(Feature::IdentifiedLeases))
-            };
-            let lease = by_mac.map(|it| &it.object).or_else(by_id)?;
+            let lease = by_mac
+                .map(|it| &it.object)
+                .or_else(|| self.identified_lease(mac))?;
             self.subnet(&lease.subnet).map(BootSubnet::from)
         };
         let reported = || self.boot_subnet(self.discovered(mac)?.sighting.address6?.into());

@@ -11,26 +11,24 @@ use crate::event::{Action, Subject};
 use crate::state::row::{Row, RowKey};
 use crate::state::table::{Context, State};
 use crate::{
-    Alert, AlertKind, BootStep, FACTS_MAX, Fact, Feature, LOCAL, NodeId, Seen, Settings, Step,
-    Timeline, Timestamp, UnderWay,
+    Alert, AlertKind, BootStep, FACTS_MAX, Fact, LOCAL, NodeId, Seen, Settings, Step, Timeline,
+    Timestamp, UnderWay,
 };
 
-/// The most characters of such a reason.
+/// The most characters of the reason for which a script tells its machine to wait.
 const REASON_MAX: usize = 300;
 
-impl State {
-    /// A step as the schema of the cluster can store it, if it can.
-    pub fn storable_step(&self, mut step: Step) -> Option<Step> {
-        let is_current = self.supports(Feature::ProxySteps);
-        match &mut step {
-            Step::ProxyOffered if !is_current => return None,
-            Step::Script { why, .. } if !is_current => why.clear(),
-            Step::Script { why, .. } => *why = why.chars().take(REASON_MAX).collect(),
-            _ => {}
+impl Step {
+    /// The step as a timeline stores it, with a reason of limited length.
+    pub fn shortened(mut self) -> Self {
+        if let Self::Script { why, .. } = &mut self {
+            *why = why.chars().take(REASON_MAX).collect();
         }
-        Some(step)
+        self
     }
+}
 
+impl State {
     /// Why a machine was told to wait when it last asked for its script, and when. None if it has come further since.
     pub fn last_wait(&self, machine: Uuid) -> Option<(&str, Timestamp)> {
         let seen = |fact: &Fact| fact.until.unwrap_or(fact.at);
@@ -99,8 +97,7 @@ impl State {
         let Some(boot) = under_way.filter(|_| due) else {
             return Ok(Effect::Done);
         };
-        if self.supports(Feature::LateBootReports) && !boot.is_of(self.awaited(machine).as_deref())
-        {
+        if !boot.is_of(self.awaited(machine).as_deref()) {
             // The machine should boot something else now, and may have been off since then.
             self.forget_boot(machine);
             return Ok(Effect::Done);
@@ -175,10 +172,7 @@ impl State {
         step: Step,
     ) {
         // If a node's clock is ahead, its fact must not make all later facts look late.
-        let at = match self.schema() {
-            ..2 => at,
-            _ => at.min(context.at),
-        };
+        let at = at.min(context.at);
         if let Step::Script { boots, .. } = &step {
             self.end_diskless_boot(context, machine, boots, at);
         }
@@ -186,10 +180,7 @@ impl State {
         let mut timeline = known.map_or_else(|| empty(machine), |known| (**known).clone());
         if !self.is_overtaken(&timeline, at, &step) {
             let before = timeline.under_way.take();
-            timeline.under_way = match self.schema() {
-                ..2 => under_way(before, &step, context.at),
-                _ => self.under_way(&timeline, before, at, &step, context.at),
-            };
+            timeline.under_way = self.under_way(&timeline, before, at, &step, context.at);
         }
         self.note_address6(&mut timeline, &step);
         let last = timeline.facts.last_mut();
@@ -213,10 +204,8 @@ impl State {
                     step,
                 };
                 timeline.facts.push(fact.clone());
-                if self.supports(Feature::BootStepEvents) {
-                    let subject = Subject::Step(BootStep { machine, fact });
-                    self.changed(context, Action::Created, subject);
-                }
+                let subject = Subject::Step(BootStep { machine, fact });
+                self.changed(context, Action::Created, subject);
             }
         }
         self.put(
@@ -226,11 +215,8 @@ impl State {
     }
 
     /// Whether a step was reported late, so that it says nothing about the present boot: it belongs to an earlier
-    /// boot, or a later step of this boot is already known. Before schema 2, such a step counted.
+    /// boot, or a later step of this boot is already known.
     fn is_overtaken(&self, timeline: &Timeline, at: Timestamp, step: &Step) -> bool {
-        if !self.supports(Feature::LateBootReports) {
-            return false;
-        }
         let is_script = |step: &Step| matches!(step, Step::Script { .. });
         let is_kernel = |step: &Step| matches!(step, Step::Kernel { .. });
         timeline.facts.iter().any(|fact| {
@@ -247,8 +233,8 @@ impl State {
     }
 
     /// The boot that is running after a step that was seen at the time `at`. `before` is the boot that was running
-    /// until then. These are the rules since schema 2: a boot begins when the firmware gets an address, and a machine
-    /// that is held because its bootenv is not available is watched too.
+    /// until then. A boot begins when the firmware gets an address, and a machine that is held because its bootenv is
+    /// not available is watched too.
     fn under_way(
         &self,
         timeline: &Timeline,
@@ -390,7 +376,7 @@ fn is_same(last: &Step, step: &Step) -> bool {
     }
 }
 
-/// The boot that is running after a step, by the rules of 0.1.0. A boot begins with its script. It is running until its
+/// The boot that is running after a step, counted from its script. It is running until its
 /// kernel was sent, because nodes cannot see more of it. An install is running until it has ended.
 fn under_way(before: Option<UnderWay>, step: &Step, now: Timestamp) -> Option<UnderWay> {
     match step {

@@ -11,8 +11,8 @@ use crate::rules::{check_name, invalid, not_found};
 use crate::state::PAUSED;
 use crate::state::table::State;
 use crate::{
-    Actor, ClaimCreation, Feature, HealthLevel, Machine, MachineClaim, MachinePool, ObjectKind,
-    PoolPhase, Pooled, Sealed, Timestamp,
+    Actor, ClaimCreation, HealthLevel, Machine, MachineClaim, MachinePool, ObjectKind, PoolPhase,
+    Pooled, Sealed, Timestamp,
 };
 
 impl State {
@@ -54,8 +54,7 @@ impl State {
 
     /// Whether the health of a machine is critical, and since when it is set aside.
     fn doubts_about(&self, machine: &Machine) -> (bool, Option<Timestamp>) {
-        let is_critical = self.supports(Feature::GuardedClaims)
-            && self.health_level(machine.uuid) == Some(HealthLevel::Critical);
+        let is_critical = self.health_level(machine.uuid) == Some(HealthLevel::Critical);
         let set_aside = self
             .pooled(machine.uuid)
             .filter(|pooled| pooled.is_set_aside());
@@ -154,26 +153,18 @@ impl State {
         }
         let brings_nothing =
             order.bootenv.is_none() && order.params.is_empty() && order.sealed.is_empty();
-        let brings_the_same = order.bootenv == claim.bootenv && self.has_same_params(order, claim);
+        let brings_the_same = order.bootenv == claim.bootenv && Self::has_same_params(order, claim);
         if brings_nothing || brings_the_same {
             return Ok(());
         }
-        let rebuild = if self.supports(Feature::GuardedClaims) {
-            ", or `muster machines rebuild` to keep the machines"
-        } else {
-            ""
-        };
         Err(Rejection::Conflict(format!(
             "`{holder}` has claimed with another OS or other params; choose another holder, or run \
-             `muster machines release --holder {holder}` first{rebuild}"
+             `muster machines release --holder {holder}` first, or `muster machines rebuild` to keep the machines"
         )))
     }
 
-    /// Since schema 7, a param can become secure during a claim, or stop being so. Secrets are compared by name only.
-    fn has_same_params(&self, order: &ClaimOrder, claim: &MachineClaim) -> bool {
-        if !self.supports(Feature::MachineUses) {
-            return order.params == claim.params && order.sealed.keys().eq(claim.sealed.keys());
-        }
+    /// A param can become secure during a claim, or stop being so. Secrets are compared by name only.
+    fn has_same_params(order: &ClaimOrder, claim: &MachineClaim) -> bool {
         let asked = BTreeSet::from_iter(order.params.keys().chain(order.sealed.keys()));
         let stored = BTreeSet::from_iter(claim.params.keys().chain(claim.sealed.keys()));
         let mut plain = order.params.iter();

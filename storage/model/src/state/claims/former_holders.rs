@@ -4,13 +4,12 @@ use uuid::Uuid;
 
 use crate::command::Rejection;
 use crate::state::table::State;
-use crate::{Feature, PoolPhase, Pooled};
+use crate::{PoolPhase, Pooled};
 
 impl State {
     /// Why a machine can be released only by its name, and only by somebody who manages its pool.
     pub fn why_operator_releases(&self, pooled: &Pooled) -> Option<&'static str> {
         Some(match pooled.phase {
-            _ if !self.supports(Feature::GuardedClaims) => return None,
             PoolPhase::Held if pooled.needs_confirmation => "its claim is from before a restore",
             PoolPhase::Failed if pooled.is_restored => "its release is from before a restore",
             PoolPhase::Failed if pooled.is_withdrawn => "an operator has withdrawn it",
@@ -44,8 +43,7 @@ impl State {
 
     /// Notes that a machine whose release has failed gets an install that is no step of that release.
     pub(in crate::state) fn note_reuse(&mut self, machine: Uuid) {
-        if self.supports(Feature::GuardedClaims)
-            && let Some(pooled) = self.pooled(machine)
+        if let Some(pooled) = self.pooled(machine)
             && pooled.phase == PoolPhase::Failed
             && self
                 .open_run(machine)
@@ -55,17 +53,6 @@ impl State {
                 is_reused: true,
                 ..pooled.clone()
             });
-        }
-    }
-
-    /// The same for the installs of an older schema.
-    pub(in crate::state) fn derive_reuses(&mut self) {
-        let later = self.installs.values().filter(|install| {
-            self.pooled(install.machine)
-                .is_some_and(|pooled| install.ordered_at >= pooled.since)
-        });
-        for machine in Vec::from_iter(later.map(|install| install.machine)) {
-            self.note_reuse(machine);
         }
     }
 }

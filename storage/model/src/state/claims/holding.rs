@@ -10,8 +10,8 @@ use crate::state::budgets::{Budget, row_cost, too_costly};
 use crate::state::row::RowKey;
 use crate::state::table::{Context, State};
 use crate::{
-    Actor, ClaimExpiry, Disk, Feature, Hardware, MachineClaim, PoolPhase, Pooled, PowerAction,
-    Revision, Sealed,
+    Actor, ClaimExpiry, Disk, Hardware, MachineClaim, PoolPhase, Pooled, PowerAction, Revision,
+    Sealed,
 };
 
 impl State {
@@ -47,7 +47,7 @@ impl State {
         }
         for machine in chosen {
             // The report of a former holder's failed install is not for this one.
-            if self.supports(Feature::MachineUses) && self.reports.contains_key(&machine) {
+            if self.reports.contains_key(&machine) {
                 self.put(RowKey::Report(machine), None);
             }
             self.delete_host_key(context, machine);
@@ -179,11 +179,10 @@ impl State {
         };
         // A rebuild may have come in between. It has encrypted its secrets with the newest key.
         let newest = sealed.values().map(|secret| secret.key).max();
-        if self.supports(Feature::GuardedClaims)
-            && claim
-                .sealed
-                .values()
-                .all(|secret| Some(secret.key) == newest)
+        if claim
+            .sealed
+            .values()
+            .all(|secret| Some(secret.key) == newest)
         {
             return Ok(());
         }
@@ -292,18 +291,5 @@ impl State {
             claim.user = nobody.clone();
             self.put_claim(claim);
         }
-    }
-
-    /// A claim whose param blocks a change of its declaration, as messages name it. Since schema 7 none does: the
-    /// leader encrypts a value whose param has become secure.
-    pub(in crate::state) fn claim_with(
-        &self,
-        has: impl Fn(&MachineClaim) -> bool,
-    ) -> Option<String> {
-        if self.supports(Feature::MachineUses) {
-            return None;
-        }
-        let claim = self.claims().find(|it| has(it))?;
-        Some(format!("the claim of `{}`", claim.holder))
     }
 }

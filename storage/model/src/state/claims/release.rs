@@ -11,8 +11,8 @@ use crate::state::PAUSED;
 use crate::state::row::{Row, RowKey};
 use crate::state::table::{Context, State};
 use crate::{
-    Actor, Alert, AlertKind, Feature, InstallPhase, LOCAL, Machine, MachineClaim, MachinePool,
-    NodeId, Object, PoolPhase, Pooled, Revision, Run, RunPhase, Work,
+    Actor, Alert, AlertKind, InstallPhase, LOCAL, Machine, MachineClaim, MachinePool, NodeId,
+    Object, PoolPhase, Pooled, Revision, Run, RunPhase, Work,
 };
 
 impl State {
@@ -154,7 +154,7 @@ impl State {
             failed_install,
             ..pooled
         };
-        if phase == PoolPhase::Failed && self.supports(Feature::AuditedTransitions) {
+        if phase == PoolPhase::Failed {
             // The end of the claim and the failure are two events.
             let begun = Pooled {
                 phase: PoolPhase::Releasing,
@@ -173,7 +173,7 @@ impl State {
         context: Context<'_>,
         pooled: &Pooled,
     ) -> (PoolPhase, Option<u64>, String) {
-        if self.supports(Feature::PowerCleanup) && self.has_open_update(pooled.machine) {
+        if self.has_open_update(pooled.machine) {
             return (
                 PoolPhase::Releasing,
                 None,
@@ -224,7 +224,7 @@ impl State {
 
     /// The bootenv of the last install or diskless boot of a claim, if it has failed. Only a success clears an earlier answer.
     fn failed_install_of(&self, pooled: &Pooled) -> Option<String> {
-        if !self.supports(Feature::MachineUses) || !pooled.is_held() {
+        if !pooled.is_held() {
             return pooled.failed_install.clone();
         }
         if pooled.handover.is_some()
@@ -407,7 +407,7 @@ impl State {
     /// Writes a new phase of a release. A failure raises an alert.
     fn write_release(&mut self, context: Context<'_>, pooled: Pooled) {
         self.write_pooled(context, pooled.clone());
-        if pooled.phase == PoolPhase::Failed && self.supports(Feature::AuditedTransitions) {
+        if pooled.phase == PoolPhase::Failed {
             let alert = Alert {
                 node: NodeId::default(),
                 trouble: AlertKind::ReleaseFailed {
@@ -439,7 +439,7 @@ impl State {
     /// The bootenv of a machine, if a step of its pool's job has set it.
     pub(super) fn bootenv_by_job(&self, machine: Uuid) -> Option<String> {
         let machine = self.machine_with_uuid(machine)?;
-        (self.supports(Feature::MachineUses) && self.has_bootenv_by_job(machine))
+        self.has_bootenv_by_job(machine)
             .then(|| machine.bootenv.clone())
     }
 }

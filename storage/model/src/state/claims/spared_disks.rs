@@ -5,20 +5,19 @@ use serde_json::Value;
 
 use crate::command::ClaimOrder;
 use crate::layout::StoragePlan;
+use crate::records::ChooseDisks as _;
 use crate::records::listed_serials;
 use crate::state::jobs::{ERASE_DISKS, serials_to_erase};
 use crate::state::table::State;
 use crate::{
-    Bootenv, Disk, DiskChoice, DiskContents, DiskState, Feature, Hardware, INSTALL_DISK, Job,
-    Lifecycle, Machine, MachinePool, PoolPhase, Pooled, Run,
+    Bootenv, Disk, DiskChoice, DiskContents, DiskState, Hardware, INSTALL_DISK, Job, Lifecycle,
+    Machine, MachinePool, PoolPhase, Pooled, Run,
 };
 
 impl State {
     /// The pool of a machine, if its releases must leave no data behind.
     pub(in crate::state) fn pool_that_erases(&self, machine: &Machine) -> Option<&MachinePool> {
-        let pooled = self
-            .pooled(machine.uuid)
-            .filter(|_| self.supports(Feature::DiskStates))?;
+        let pooled = self.pooled(machine.uuid)?;
         self.get::<MachinePool>(&pooled.pool)
             .filter(|pool| !pool.allow_unerased_disks)
     }
@@ -82,7 +81,7 @@ impl State {
     }
 
     /// A warning if only the trust in a site's own installer lets the release leave out a disk. A refusal would stop the
-    /// pools of 0.7.0, whose bootenvs could not say which disks they take.
+    /// pools whose bootenvs are too old to say which disks they take.
     pub(in crate::state) fn unconfirmed_install_disk<'a>(
         &'a self,
         machine: &Machine,
@@ -140,7 +139,7 @@ impl State {
         machine: &Machine,
         disks: &Lifecycle,
     ) -> Option<String> {
-        if pool.allow_unerased_disks || !self.supports(Feature::DiskStates) {
+        if pool.allow_unerased_disks {
             return None;
         }
         let hardware = self.hardware(machine.uuid);
@@ -176,8 +175,7 @@ impl State {
         let has_none = |hardware: &Hardware| {
             hardware.driverless.is_empty() && !hardware.disks.iter().any(Disk::is_built_in)
         };
-        self.supports(Feature::Diskless)
-            && self.pooled(machine.uuid).is_some_and(is_release)
+        self.pooled(machine.uuid).is_some_and(is_release)
             && self.hardware(machine.uuid).is_some_and(has_none)
     }
 
@@ -247,7 +245,7 @@ impl State {
         let named = self.param_of_release(machine, INSTALL_DISK);
         let planned = match hardware
             .zip(named)
-            .map(|(hardware, named)| hardware.choose_disks(Some(named), self.schema()))
+            .map(|(hardware, named)| hardware.choose_disks(Some(named)))
         {
             Some(DiskChoice::Erases(planned)) => planned,
             _ => Vec::new(),
@@ -268,7 +266,6 @@ impl State {
 
     /// A release has succeeded. A workflow without an erase may have erased any disk by a task that does not say so.
     pub(super) fn note_release(&mut self, pooled: &Pooled, run: &Run) {
-        self.note_release_by_schema_8(pooled);
         let has_erased = self.has_begun_erase(run);
         let installed_at = self
             .install(pooled.machine)

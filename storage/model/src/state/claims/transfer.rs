@@ -9,7 +9,7 @@ use crate::access::Rights;
 use crate::command::Rejection;
 use crate::rules::invalid;
 use crate::state::table::{Context, State};
-use crate::{Actor, Feature, InstallPhase, Machine, MachineClaim, Pooled};
+use crate::{Actor, InstallPhase, Machine, MachineClaim, Pooled};
 
 impl State {
     /// A holder is one user's, so its claims on all pools move together.
@@ -33,9 +33,7 @@ impl State {
         for mut claim in claims {
             let detail = format!("from user {} to user {user}", claim.user.0);
             if !ssh_keys.is_empty() {
-                claim.inputs_changed = self
-                    .supports(Feature::GuardedClaims)
-                    .then_some(context.revision);
+                claim.inputs_changed = Some(context.revision);
                 claim.sealed.remove(MachineClaim::SSH_KEYS);
                 claim
                     .params

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use crate::state::row::{Row, RowKey};
 use crate::state::table::{Context, State};
-use crate::{Feature, Machine, PoolPhase, Pooled, UnerasedMachine};
+use crate::{Machine, PoolPhase, Pooled, UnerasedMachine};
 
 /// For at least so many deleted machines, the cluster remembers when they left their pools.
 const DELETED_EXITS_KEPT: usize = 1000;
@@ -14,7 +14,7 @@ impl State {
     pub(in crate::state) fn remove_from_pool(&mut self, context: Context<'_>, machine: &Machine) {
         let is_unclean = |pooled: &&Pooled| pooled.phase != PoolPhase::Free || pooled.is_withdrawn;
         let unclean = self.pooled(machine.uuid).filter(is_unclean).cloned();
-        if let Some(pooled) = unclean.filter(|_| self.supports(Feature::MachineUses)) {
+        if let Some(pooled) = unclean {
             let macs = machine.macs.clone();
             let row = Row::Unerased(Arc::new(UnerasedMachine { pooled, macs }));
             self.put(RowKey::Unerased(machine.uuid), Some(row));

@@ -6,7 +6,7 @@
 use crate::command::{Effect, KeyCommand, Rejection};
 use crate::state::row::{Row, RowKey};
 use crate::state::table::{ClusterIdentity, Context, KeyChange, NextAuthority, State};
-use crate::{Feature, SealedKey, Sha256, Timestamp};
+use crate::{SealedKey, Sha256, Timestamp};
 
 impl ClusterIdentity {
     /// The certificates of the CAs that nodes trust, as PEM. The one that signs comes first.
@@ -39,6 +39,17 @@ impl ClusterIdentity {
     }
 }
 
+impl KeyChange {
+    /// The record of a rotation that ends with the present command.
+    pub(super) fn ending_with(context: Context<'_>) -> Self {
+        Self {
+            at: context.at,
+            revision: context.revision,
+            is_backed_up: false,
+        }
+    }
+}
+
 impl State {
     /// Whether a rotation of the CA is under way.
     pub fn is_rotating_ca(&self) -> bool {
@@ -54,24 +65,12 @@ impl State {
 
     /// A node leaves. If a rotation is under way, its disk has the new keys too.
     pub(super) fn expose_next_ca(&mut self) {
-        let cluster = self
-            .cluster()
-            .filter(|_| self.supports(Feature::KeyChanges));
-        if let Some(mut cluster) = cluster.cloned()
+        if let Some(mut cluster) = self.cluster().cloned()
             && let Some(next) = &mut cluster.next_ca
         {
             next.is_exposed = true;
             self.put(RowKey::Cluster, Some(Row::Cluster(cluster)));
         }
-    }
-
-    /// The record of a rotation that ends with the present command.
-    pub(super) fn key_change(&self, context: Context<'_>) -> Option<KeyChange> {
-        self.supports(Feature::KeyChanges).then_some(KeyChange {
-            at: context.at,
-            revision: context.revision,
-            is_backed_up: false,
-        })
     }
 
     pub(in crate::state) fn change_keys(
@@ -82,7 +81,7 @@ impl State {
         let known = self.cluster_now()?;
         let mut changed = changed(known.clone(), context.at, command)?;
         if changed.ca_pem != known.ca_pem {
-            changed.key_change = self.key_change(context);
+            changed.key_change = Some(KeyChange::ending_with(context));
         }
         // A join token names the CA that the new node is to trust.
         let changes_trust = changed.trusted_pem() != known.trusted_pem();

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use crate::command::{Effect, Rejection};
 use crate::state::JobSecret;
 use crate::state::row::{Row, RowKey};
-use crate::state::table::{ClusterIdentity, Context, State};
+use crate::state::table::{ClusterIdentity, Context, KeyChange, State};
 use crate::{Object, Record, SealedKey};
 
 impl State {
@@ -66,7 +66,7 @@ impl State {
             )));
         }
         if keyring.len() < cluster.keyring.len() {
-            cluster.key_change = self.key_change(context);
+            cluster.key_change = Some(KeyChange::ending_with(context));
         }
         self.set_keyring(cluster, keyring)
     }

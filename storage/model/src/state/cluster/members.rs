@@ -8,8 +8,7 @@ use crate::event::{Action, Subject};
 use crate::state::row::{Row, RowKey};
 use crate::state::table::{ClusterIdentity, Context, Meta, NextAuthority, State};
 use crate::{
-    Feature, Identifier, JoinToken, Member, NodeId, Object, Record, Settings, Sha256, Timestamp,
-    User,
+    Identifier, JoinToken, Member, NodeId, Object, Record, Settings, Sha256, Timestamp, User,
 };
 
 impl State {
@@ -42,25 +41,17 @@ impl State {
         };
         // A new cluster begins with the newest schema, because there are no other nodes that may not support it.
         let meta = Meta {
-            schema: member.max_schema.max(1),
+            schema: member.max_schema,
             ..self.meta.clone()
         };
         self.put(RowKey::Meta, Some(Row::Meta(meta)));
         self.write_member(context, member, Action::Created);
-        if self.supports(Feature::Roles) {
-            self.store_built_in_roles(context);
-        }
+        self.store_built_in_roles(context);
         for object in [
-            Object::Settings(Box::new(if self.supports(Feature::Roles) {
-                Settings::with_roles()
-            } else {
-                Settings::default()
-            })),
+            Object::Settings(Box::new(Settings::with_roles())),
             Object::User(User {
                 name: ADMIN.into(),
-                roles: self
-                    .supports(Feature::Roles)
-                    .then(|| vec![ADMIN.to_owned()]),
+                roles: Some(vec![ADMIN.to_owned()]),
                 password_hash: founding.admin_password_hash.clone(),
                 ..User::default()
             }),
@@ -75,48 +66,71 @@ impl State {
         context: Context<'_>,
         refounding: &Refounding,
     ) -> Result<Effect, Rejection> {
-        let Some(cluster) = self.cluster.as_deref().cloned() else {
-            return Err(Rejection::Conflict("the cluster does not exist yet".into()));
+        let restored = ClusterIdentity {
+            key_change: None,
+            restored_at: Some(context.at),
+            ..self.refounded_identity(refounding)?
         };
-        // The agents may have finished the rotation after the backup was made.
-        let next_ca = cluster.next_ca.zip(refounding.next_ca_key_sealed.clone());
-        self.put(
-            RowKey::Cluster,
-            Some(Row::Cluster(ClusterIdentity {
-                id: refounding.cluster_id,
-                ca_pem: cluster.ca_pem,
-                ca_key_sealed: refounding.ca_key_sealed.clone(),
-                keyring: refounding.keyring.clone(),
-                keyring_generation: 0,
-                next_ca: next_ca.map(|(next, key_sealed)| NextAuthority { key_sealed, ..next }),
-                first_ca_sha256: cluster.first_ca_sha256,
-                ca_succession: cluster.ca_succession,
-                key_change: None,
-                restored_at: self.supports(Feature::RestoreTime).then_some(context.at),
-            })),
-        );
-        for node in self.members.keys().copied().collect::<Vec<_>>() {
-            self.remove_member(context, node)?;
-        }
+        self.disband(context, restored)?;
         // Tokens may have been revoked after the backup was made. They must not become valid again.
         let join_tokens = self.join_tokens.keys().copied().map(RowKey::JoinToken);
         let tokens = self.tokens.keys().copied().map(RowKey::Token);
         for token in join_tokens.chain(tokens).collect::<Vec<_>>() {
             self.put(token, None);
         }
-        let id = NodeId(context.revision.0);
-        let member = Member {
-            id,
-            ..refounding.member.clone()
-        };
-        self.write_member(context, member, Action::Created);
-        // Only the version that restores applies this command, so the rule holds for backups of any schema.
-        if Feature::SuspendedInstalls.is_in(refounding.member.max_schema) {
-            self.suspend_installs();
-        }
+        let id = self.enter_member(context, &refounding.member);
+        self.suspend_installs();
         self.forget_unconfirmed_nodes();
         self.pause(context);
         Ok(Effect::Member(id))
+    }
+
+    /// The identity of the cluster with a new id, and with its keys under a new members' key.
+    pub(in crate::state) fn refounded_identity(
+        &self,
+        refounding: &Refounding,
+    ) -> Result<ClusterIdentity, Rejection> {
+        let Some(cluster) = self.cluster.as_deref().cloned() else {
+            return Err(Rejection::Conflict("the cluster does not exist yet".into()));
+        };
+        // The agents may have finished the rotation after the backup was made.
+        let next_ca = cluster.next_ca.zip(refounding.next_ca_key_sealed.clone());
+        Ok(ClusterIdentity {
+            id: refounding.cluster_id,
+            ca_key_sealed: refounding.ca_key_sealed.clone(),
+            keyring: refounding.keyring.clone(),
+            keyring_generation: 0,
+            next_ca: next_ca.map(|(next, key_sealed)| NextAuthority { key_sealed, ..next }),
+            ..cluster
+        })
+    }
+
+    /// Gives the cluster another identity, and removes all members.
+    pub(in crate::state) fn disband(
+        &mut self,
+        context: Context<'_>,
+        identity: ClusterIdentity,
+    ) -> Result<(), Rejection> {
+        self.put(RowKey::Cluster, Some(Row::Cluster(identity)));
+        for node in self.members.keys().copied().collect::<Vec<_>>() {
+            self.remove_member(context, node)?;
+        }
+        Ok(())
+    }
+
+    /// Adds a member. Its id is the revision, which is unique also if several nodes join in the same log entry.
+    pub(in crate::state) fn enter_member(
+        &mut self,
+        context: Context<'_>,
+        member: &Member,
+    ) -> NodeId {
+        let id = NodeId(context.revision.0);
+        let member = Member {
+            id,
+            ..member.clone()
+        };
+        self.write_member(context, member, Action::Created);
+        id
     }
 
     pub(in crate::state) fn add_member(
@@ -133,14 +147,7 @@ impl State {
         }
         self.check_member_name(member, None)?;
         self.check_member_schema(member)?;
-        // The revision is unique, also if several nodes join in the same log entry.
-        let id = NodeId(context.revision.0);
-        let member = Member {
-            id,
-            ..member.clone()
-        };
-        self.write_member(context, member, Action::Created);
-        Ok(Effect::Member(id))
+        Ok(Effect::Member(self.enter_member(context, member)))
     }
 
     pub(in crate::state) fn revoke_join_tokens(&mut self) {

@@ -8,7 +8,7 @@ use crate::event::{Action, Subject};
 use crate::schema::{self, Corrupt};
 use crate::state::row::{Row, RowKey};
 use crate::state::table::{Context, Meta, State};
-use crate::{Feature, Member, Timestamp};
+use crate::{Member, Timestamp};
 
 impl State {
     /// The present schema of the cluster.
@@ -80,33 +80,13 @@ impl State {
                 found: to,
             });
         }
-        let from = self.schema();
-        let is_new = |feature: Feature| feature.is_in(to) && !feature.is_in(from);
+        self.migrate_to_10(context)?;
         let meta = Meta {
             schema: to,
             ..self.meta.clone()
         };
         self.put(RowKey::Meta, Some(Row::Meta(meta)));
         self.note_raisable(context.at);
-        if self.supports(Feature::Roles) {
-            self.store_built_in_roles(context);
-        }
-        if is_new(Feature::Roles) {
-            self.introduce_roles(context);
-        }
-        if is_new(Feature::MachineUses) {
-            self.mark_restored_pools(context);
-        }
-        if is_new(Feature::Lifecycle) {
-            self.derive_disks();
-        }
-        if is_new(Feature::DiskStates) {
-            self.name_disks();
-        }
-        if is_new(Feature::GuardedClaims) {
-            self.derive_reuses();
-            self.doubt_restored_claims(context);
-        }
         self.changed(context, Action::Updated, Subject::Schema(to));
         Ok(Effect::Done)
     }

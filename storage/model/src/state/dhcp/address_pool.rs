@@ -5,7 +5,6 @@ use std::net::Ipv4Addr;
 use std::sync::Arc;
 
 use ipnet::Ipv4Net;
-use smallvec::SmallVec;
 
 use super::fixed::{named, named_in};
 use super::offer::Claim;
@@ -150,7 +149,7 @@ impl Bitmap {
 }
 
 /// Network addresses, each with the name of its subnet. Usually there is only one.
-pub(in crate::state) type Networks<'a> = SmallVec<[(Ipv4Addr, &'a str); 2]>;
+pub(in crate::state) type Networks<'a> = Vec<(Ipv4Addr, &'a str)>;
 
 impl Pools {
     /// Adds to `networks` the network that contains `address`, and all that share a physical network with it.

@@ -13,9 +13,7 @@ use crate::command::{Bind, Command, DhcpClient, Effect, Rejection};
 use crate::event::{Action, Subject};
 use crate::state::row::{Row, RowKey};
 use crate::state::table::{Context, State};
-use crate::{
-    ClientKey, Feature, Lease, LeaseRule, LeaseState, NodeId, Record, Revision, Subnet, Timestamp,
-};
+use crate::{ClientKey, Lease, LeaseRule, LeaseState, NodeId, Record, Revision, Subnet, Timestamp};
 
 /// The most leases that one `Expire` or `Reclaim` ends, so that no entry takes long to apply.
 const EXPIRE_MAX: usize = 1000;
@@ -116,11 +114,9 @@ impl State {
         };
         lease.sole_member =
             self.is_sole_member(&lease, old.as_ref().map(|record| &record.object), at);
-        if self.supports(Feature::LeaseNames) {
-            lease.named_at = self.named_at(&lease, running, at).map(Box::new);
-            let came_back_at = running.and_then(|running| self.came_back_at(running, client, at));
-            lease.came_back_at = came_back_at.map(Box::new);
-        }
+        lease.named_at = self.named_at(&lease, running, at).map(Box::new);
+        let came_back_at = running.and_then(|running| self.came_back_at(running, client, at));
+        lease.came_back_at = came_back_at.map(Box::new);
         // A client has only one address in a network. Its other leases there are released.
         let on_link = |name: &str| {
             let mut subnets = self.subnets_of_link(&client.link);
@@ -334,7 +330,6 @@ impl State {
 
     /// The command that frees released addresses early, if there are any to free. It frees those that were released
     /// at or before `applied_by_all`, and for which `vouched` says that no member has confirmed them to a client.
-    /// Below schema 3, an address without this assurance also holds back all addresses that were released after it.
     pub fn reclaim_of(
         &self,
         applied_by_all: Revision,
@@ -346,18 +341,11 @@ impl State {
         let waiting = self
             .returned()
             .take_while(|record| record.revision <= applied_by_all);
-        if self.supports(Feature::ReclaimExceptions) {
-            let free = waiting.filter(|record| vouched(record)).take(EXPIRE_MAX);
-            let only: Vec<Ipv4Addr> = free.map(|record| record.object.address).collect();
-            return (!only.is_empty()).then_some(Command::Reclaim {
-                applied_by_all,
-                only: Some(only),
-            });
-        }
-        let last = waiting.take_while(|record| vouched(record)).last()?;
-        Some(Command::Reclaim {
-            applied_by_all: last.revision,
-            only: None,
+        let free = waiting.filter(|record| vouched(record)).take(EXPIRE_MAX);
+        let only: Vec<Ipv4Addr> = free.map(|record| record.object.address).collect();
+        (!only.is_empty()).then_some(Command::Reclaim {
+            applied_by_all,
+            only: Some(only),
         })
     }
 

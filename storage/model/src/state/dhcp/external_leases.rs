@@ -10,7 +10,7 @@ use crate::command::{Command, Effect};
 use crate::state::boot::timeline::empty;
 use crate::state::row::{Row, RowKey};
 use crate::state::table::{Context, State};
-use crate::{ExternalLease, Feature, Mac, Machine, NodeId, Step, SubnetMode};
+use crate::{ExternalLease, Mac, Machine, NodeId, Step, SubnetMode};
 
 impl State {
     /// Whether an address is in a subnet in proxy mode. Any lease of this cluster there is from an earlier mode.
@@ -46,7 +46,7 @@ impl State {
 
     /// The write for an address that a client has requested, if a machine gains or loses an address by it.
     pub fn external_lease_update(&self, node: NodeId, lease: ExternalLease) -> Option<Command> {
-        let is_needed = self.supports(Feature::ProxySteps) && self.changes_external_leases(lease);
+        let is_needed = self.changes_external_leases(lease);
         is_needed.then_some(Command::SawExternalLease { node, lease })
     }
 

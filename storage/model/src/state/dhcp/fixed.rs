@@ -1,16 +1,14 @@
 //! Fixed addresses: those of the site's own nodes, routers and servers. DHCP clients do not get them, in whatever order
-//! the nodes, subnets and reservations were written. All of this since schema 3.
+//! the nodes, subnets and reservations were written.
 
 use std::collections::BTreeMap;
 use std::fmt;
 use std::net::{IpAddr, Ipv4Addr};
 use std::sync::Arc;
 
-use smallvec::SmallVec;
-
 use crate::command::DhcpClient;
 use crate::state::table::State;
-use crate::{Class, Feature, Lease, LeaseState, Mac, Member, Record, Reservation, Subnet};
+use crate::{Class, Lease, LeaseState, Mac, Member, Record, Reservation, Subnet};
 
 /// Why an address is fixed.
 #[derive(Clone, Copy, Debug)]
@@ -51,9 +49,6 @@ impl fmt::Display for Fixed<'_> {
     }
 }
 
-/// The fixed addresses of one subnet. Usually there are only a few.
-pub(in crate::state) type FixedAddresses = SmallVec<[Ipv4Addr; 8]>;
-
 impl State {
     /// Why the client of a reservation cannot get the reserved address, if it is a fixed one. Servers can have a
     /// reservation, and nodes can have one for their own network cards. If the reservation has only a client
@@ -74,7 +69,7 @@ impl State {
             }
             Fixed::Server(_) => false,
         };
-        (withheld && self.supports(Feature::FixedAddresses)).then_some(fixed)
+        withheld.then_some(fixed)
     }
 
     pub(in crate::state) fn fixed_on<'a>(
@@ -98,7 +93,7 @@ impl State {
         let link = [subnet.cidr.network()];
         let router = self
             .subnets_of_link(&link)
-            .find(|subnet| routers(subnet, self.schema()).any(|router| router == address));
+            .find(|subnet| routers(subnet).any(|router| router == address));
         Some(match router {
             Some(subnet) => Fixed::Router(subnet),
             None => Fixed::Server(self.subnet_that_names(address).unwrap_or(subnet)),
@@ -134,14 +129,11 @@ impl State {
     }
 
     /// The fixed addresses in a subnet. They are never taken from its pools.
-    pub(in crate::state) fn fixed_in(&self, subnet: &Subnet) -> FixedAddresses {
-        if !self.supports(Feature::FixedAddresses) {
-            return FixedAddresses::new();
-        }
+    pub(in crate::state) fn fixed_in(&self, subnet: &Subnet) -> Vec<Ipv4Addr> {
         let nodes = self.of_nodes().map(|(address, _)| address);
         let nodes = nodes.chain(self.service_addresses().iter().map(|it| it.addr()));
         let nodes = nodes.filter(|it| subnet.cidr.contains(it));
-        let mut within: FixedAddresses = nodes.chain(self.pools.named_in(subnet.cidr)).collect();
+        let mut within: Vec<_> = nodes.chain(self.pools.named_in(subnet.cidr)).collect();
         within.sort_unstable();
         within.dedup();
         within
@@ -160,9 +152,6 @@ impl State {
         own: Option<&Arc<Record<Lease>>>,
         reserved: bool,
     ) -> bool {
-        if !self.supports(Feature::FixedAddresses) {
-            return false;
-        }
         // The lease may have ended: a server may have been off for long, or released the address at a restart.
         let is_its_own = || own.is_some_and(|record| record.object.state != LeaseState::Declined);
         match self.fixed_on(subnet, address) {
@@ -198,12 +187,12 @@ pub fn addresses_in(value: &str) -> impl Iterator<Item = Ipv4Addr> {
 }
 
 /// The routers of a subnet, from its field `routers` and from DHCP option 3.
-fn routers(subnet: &Subnet, schema: u16) -> impl Iterator<Item = Ipv4Addr> {
-    let is_router = move |name: &str| {
+fn routers(subnet: &Subnet) -> impl Iterator<Item = Ipv4Addr> {
+    let is_router = |name: &str| {
         let name = name.trim();
         name.parse() == Ok(3_u8)
             || name.eq_ignore_ascii_case("router")
-            || Feature::IscOptionNames.is_in(schema) && name.eq_ignore_ascii_case("routers")
+            || name.eq_ignore_ascii_case("routers")
     };
     let options =
         options(&subnet.options, &subnet.classes).filter(move |(name, _)| is_router(name));

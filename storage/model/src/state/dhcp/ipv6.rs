@@ -7,7 +7,7 @@ use uuid::Uuid;
 
 use crate::netplan::{DeclaredInterface, InterfaceKind};
 use crate::state::table::State;
-use crate::{Feature, Mac, Machine, Member, RelayInterface, Step, Subnet6, Timeline};
+use crate::{Mac, Machine, Member, RelayInterface, Step, Subnet6, Timeline};
 
 /// The most IPv6 addresses that are noted for one machine.
 const ADDRESSES_MAX: usize = 16;
@@ -148,9 +148,7 @@ impl State {
 
     /// Notes what a step says about the IPv6 addresses of a machine.
     pub(in crate::state) fn note_address6(&self, timeline: &mut Timeline, step: &Step) {
-        if self.supports(Feature::FirmwareAddresses6) {
-            note_confirmation(timeline, step);
-        }
+        note_confirmation(timeline, step);
         self.note_taken(timeline, step);
         let taken = &timeline.addresses6;
         timeline.unconfirmed6.retain(|noted| taken.contains(noted));

@@ -6,7 +6,6 @@
 use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
 
-use crate::Feature;
 use crate::command::{DhcpClient, Effect, OldLease, Traits};
 use crate::event::Action;
 use crate::state::dns::host_names::{first_label, label_of};
@@ -264,8 +263,7 @@ impl State {
         let Some((record, name)) = self.lease(old.address).zip(hostname_of(old)) else {
             return false;
         };
-        self.supports(Feature::ImportedRenames)
-            && record.object.state == LeaseState::Bound
+        record.object.state == LeaseState::Bound
             && old
                 .renewed_secs
                 .is_some_and(|secs| time(secs) > record.updated_at)

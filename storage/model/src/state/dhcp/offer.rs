@@ -10,8 +10,8 @@ use super::classified::Classified;
 use crate::command::{DhcpClient, Rejection};
 use crate::state::table::State;
 use crate::{
-    ClientKey, Feature, Lease, LeaseRule, LeaseState, Mac, Machine, Match, Octets, Pool, Record,
-    Subnet, SubnetMode, Timestamp,
+    ClientKey, Lease, LeaseRule, LeaseState, Mac, Machine, Match, Octets, Pool, Record, Subnet,
+    SubnetMode, Timestamp,
 };
 
 /// The shortest lease that a client can ask for, in seconds. Shorter ones would cause too many writes.
@@ -194,14 +194,14 @@ impl State {
         })
     }
 
-    /// Since schema 6, Linux on InfiniBand is the same client as its firmware, if the card is known by its MAC. A
+    /// Linux on InfiniBand is the same client as its firmware, if the card is known by its MAC. A
     /// system that has a lease under its identifier keeps it until the firmware has asked again.
     fn key_without_mac(&self, id: &Octets, subnet: &Subnet) -> ClientKey {
         let by_id = ClientKey::Id(id.clone());
-        if !self.supports(Feature::IdentifiedLeases) || matches!(subnet.matching, Match::ClientId) {
+        if matches!(subnet.matching, Match::ClientId) {
             return by_id;
         }
-        let card = self.card_of(None, Some(id));
+        let card = Self::card_of(None, Some(id));
         let Some(by_mac) = card.filter(|it| self.knows_by_mac(*it)).map(ClientKey::Mac) else {
             return by_id;
         };
@@ -386,7 +386,7 @@ impl State {
         client: &'a DhcpClient,
         subnet: &'a Subnet,
     ) -> impl Iterator<Item = Ipv4Addr> + 'a {
-        let card = self.card_of(client.mac, client.client_id.as_ref());
+        let card = Self::card_of(client.mac, client.client_id.as_ref());
         let machine = card.and_then(|mac| self.machine_with_mac(mac));
         let by_machine = machine
             .into_iter()
@@ -486,12 +486,10 @@ impl State {
     }
 
     /// The MAC of a client. On InfiniBand only firmware sends one, which it makes of the GUID of the port. Linux sends
-    /// the GUID at the end of its client identifier (RFC 4390), and gets the same MAC here. Since schema 5.
-    pub(super) fn card_of(&self, mac: Option<Mac>, id: Option<&Octets>) -> Option<Mac> {
+    /// the GUID at the end of its client identifier (RFC 4390), and gets the same MAC here.
+    pub(super) fn card_of(mac: Option<Mac>, id: Option<&Octets>) -> Option<Mac> {
         mac.or_else(|| {
-            let id = id.filter(|id| {
-                id.0.len() >= INFINIBAND_ID_MIN && self.supports(Feature::Infiniband)
-            })?;
+            let id = id.filter(|id| id.0.len() >= INFINIBAND_ID_MIN)?;
             let [a, b, c, _, _, d, e, f] = *id.0.last_chunk()?;
             Some(Mac([a, b, c, d, e, f]))
         })

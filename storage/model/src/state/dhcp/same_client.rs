@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use crate::command::DhcpClient;
 use crate::state::table::State;
-use crate::{ClientKey, Feature, Lease, LeaseState, Mac, Record, Reservation, Timestamp};
+use crate::{ClientKey, Lease, LeaseState, Mac, Record, Reservation, Timestamp};
 
 impl State {
     /// The leases of a client, also those that have ended, and then those of the other members of its bond.
@@ -46,7 +46,7 @@ impl State {
         old: Option<&Lease>,
         now: Timestamp,
     ) -> bool {
-        if !self.supports(Feature::BondReleases) || !self.is_of_bond(lease) {
+        if !self.is_of_bond(lease) {
             return false;
         }
         let Some(old) = old.filter(|old| !old.free) else {
@@ -72,8 +72,8 @@ impl State {
 
     /// Whether a client has its reserved address already by this lease: under another identity, or on another NIC.
     pub(super) fn may_take_over(&self, lease: &Lease, client: &DhcpClient) -> bool {
-        let nic = self.card_of(client.mac, client.client_id.as_ref());
-        self.is_same_card(lease, client)
+        let nic = Self::card_of(client.mac, client.client_id.as_ref());
+        Self::is_same_card(lease, client)
             || self.is_of_further_card(lease)
             || nic.zip(lease.mac).is_some_and(|(asking, leasing)| {
                 self.are_bonded(asking, leasing) || self.replaces(asking, lease)
@@ -83,8 +83,7 @@ impl State {
     /// Whether a lease is of a NIC that the machine of the asking one had, and that no machine has any more.
     fn replaces(&self, asking: Mac, lease: &Lease) -> bool {
         let machine = self.machine_with_mac(asking);
-        self.supports(Feature::MachineInterfaces)
-            && machine.is_some_and(|machine| lease.machine == Some(machine.uuid))
+        machine.is_some_and(|machine| lease.machine == Some(machine.uuid))
             && lease
                 .mac
                 .is_some_and(|former| self.machine_with_mac(former).is_none())
@@ -105,12 +104,11 @@ impl State {
     }
 
     /// Whether a lease is that of this client's network card, perhaps under another identity.
-    pub(super) fn is_same_card(&self, lease: &Lease, client: &DhcpClient) -> bool {
-        let card = self.card_of(lease.mac, lease.client_id.as_deref());
+    pub(super) fn is_same_card(lease: &Lease, client: &DhcpClient) -> bool {
+        let card = Self::card_of(lease.mac, lease.client_id.as_deref());
         let one_has_no_mac = lease.mac.is_none() || client.mac.is_none();
-        card.is_some() && card == self.card_of(client.mac, client.client_id.as_ref())
-            || self.supports(Feature::Infiniband)
-                && one_has_no_mac
+        card.is_some() && card == Self::card_of(client.mac, client.client_id.as_ref())
+            || one_has_no_mac
                 && lease.client_id.is_some()
                 && lease.client_id.as_deref() == client.client_id.as_ref()
     }

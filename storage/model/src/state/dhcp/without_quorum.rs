@@ -1,5 +1,4 @@
 //! Reservations that a node serves without a quorum, and the addresses that stay blocked because of that (ADR 40).
-//! Since schema 8.
 //!
 //! Such a node cannot know whether the majority has changed a reservation. So the majority keeps the address of a changed
 //! reservation from other clients until no node can have given it to the former one (invariant 1).
@@ -13,7 +12,7 @@ use super::offer::Grant;
 use crate::command::{DhcpClient, Effect, Rejection};
 use crate::state::row::{Row, RowKey};
 use crate::state::table::{Context, Meta, State};
-use crate::{Feature, Mac, Member, NodeId, Object, ObjectKind, Reservation, Revision};
+use crate::{Mac, NodeId, Object, ObjectKind, Reservation, Revision};
 
 /// The longest lease that a node gives without a quorum, in seconds. All versions must agree on it.
 pub const LEASE_WITHOUT_QUORUM_SECS: u32 = 120;
@@ -53,13 +52,13 @@ impl State {
             return None;
         }
         let client = &client.into();
-        let mac = self.card_of(client.mac, client.client_id.as_ref())?;
+        let mac = Self::card_of(client.mac, client.client_id.as_ref())?;
         let reservation = self.get::<Reservation>(&address.to_string())?;
         let holder = self.may_bind(client, address, self.time()).ok()?;
         let lease = self.lease(address).map(|record| &record.object);
         let is_served = reservation.mac == Some(mac)
             && holder.owed == Some((address, Grant::Reservation))
-            && lease.is_none_or(|lease| lease.free || self.is_same_card(lease, client))
+            && lease.is_none_or(|lease| lease.free || Self::is_same_card(lease, client))
             && self
                 .blocked_addresses
                 .get(&address)
@@ -108,9 +107,7 @@ impl State {
                 || (is_listed(mac) && is_listed(blocked.mac))
                 || self.are_bonded(mac, blocked.mac)
         };
-        !self
-            .card_of(client.mac, client.client_id.as_ref())
-            .is_some_and(is_former)
+        !Self::card_of(client.mac, client.client_id.as_ref()).is_some_and(is_former)
     }
 
     /// Whether the setting is on, or some node may still believe that it is.
@@ -188,11 +185,9 @@ impl State {
 
     /// Notes that a member which is being removed will hear of no further change.
     pub(in crate::state) fn await_confirmation_of(&mut self, id: NodeId) {
-        let may_lease =
-            |member: &&Member| !(member.witness && self.supports(Feature::UnconfirmedWitness));
         let member = self
             .member(id)
-            .filter(may_lease)
+            .filter(|member| !member.witness)
             .filter(|_| self.may_be_served_without_quorum());
         if let Some(name) = member.map(|member| member.name.clone()) {
             self.change_meta(|meta| meta.unconfirmed_nodes.push(RemovedNode { id, name }));

@@ -3,9 +3,10 @@
 //! A mark is never dropped to make room. The write that would remove it from its machine is refused instead.
 
 use crate::command::Rejection;
+use crate::records::HardwareMarks as _;
 use crate::state::table::State;
 use crate::state::{Budget, Row, RowKey};
-use crate::{Feature, FormerMark, Mac, Machine, Mark, MarkSelection};
+use crate::{FormerMark, Mac, Machine, Mark, MarkSelection};
 
 /// How many marks one writer may have once the budget is half full: those of about 2,000 servers.
 const SHARE_MAX: usize = 20_000;
@@ -35,7 +36,7 @@ impl State {
         };
         self.all_discovered()
             .filter(|found| {
-                self.marks_of_report(&found.sighting)
+                Self::marks_of_report(&found.sighting)
                     .iter()
                     .any(is_selected)
             })
@@ -85,7 +86,6 @@ impl State {
             });
             let removed_by = match known {
                 Some(known) => known.removed_by.clone(),
-                None if !self.supports(Feature::MarkShares) => None,
                 None => {
                     self.check_share(writer)?;
                     Some(writer.to_owned())
@@ -95,7 +95,7 @@ impl State {
                 mark: mark.clone(),
                 machine: machine.to_owned(),
                 removed_by,
-                is_shared: is_shared && self.supports(Feature::MarkShares),
+                is_shared,
             };
             self.put(RowKey::FormerMark(mark), Some(Row::FormerMark(former)));
         }

@@ -10,9 +10,9 @@ use crate::event::Action;
 use crate::state::table::{Context, State};
 use crate::state::{Budget, MachineUse, PAUSED};
 use crate::{
-    Command, Discovered, DiscoveryReport, DiscoveryRule, DiskChoice, Expected, Feature,
-    INSTALL_DISK, Kind as _, Mac, Machine, Mark, Object, ObjectKind, Reservation, Revision,
-    Timestamp, Work, parse_uuid,
+    Command, Discovered, DiscoveryReport, DiscoveryRule, DiskChoice, Expected, INSTALL_DISK,
+    Kind as _, Mac, Machine, Mark, Object, ObjectKind, Reservation, Revision, Timestamp, Work,
+    parse_uuid,
 };
 
 /// The time that the limit of a rule is for, in seconds.
@@ -301,11 +301,7 @@ impl State {
                 _ => None,
             }));
         }
-        for bootenv in bootenvs
-            .iter()
-            .filter_map(|name| self.bootenv(name))
-            .filter(|_| self.supports(Feature::DiskStates))
-        {
+        for bootenv in bootenvs.iter().filter_map(|name| self.bootenv(name)) {
             let findings = self.check_install(machine, bootenv, |name| {
                 self.plain_param(Some(machine), name)
             });

@@ -4,8 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use uuid::Uuid;
 
+use crate::records::HardwareMarks as _;
 use crate::state::table::State;
-use crate::{DiscoveryReport, Disk, DiskChoice, Feature, Hardware, Mac, Mark, real_serial};
+use crate::{DiscoveryReport, Disk, DiskChoice, Hardware, Mac, Mark, real_serial};
 
 /// How many machines with one mark are compared with a report. No chassis has more nodes.
 const SHARERS_MAX: usize = 64;
@@ -23,32 +24,24 @@ pub struct MachineMatch {
     pub is_tie: bool,
 }
 
-impl State {
+impl Mark {
     /// The mark of a serial, unless it is a placeholder.
-    pub(crate) fn mark_of_serial(&self, serial: &str) -> Option<Mark> {
-        Mark::of_serial(serial)
-            .filter(|_| !self.supports(Feature::SharedMarks) || real_serial(serial).is_some())
+    pub(crate) fn of_real_serial(serial: &str) -> Option<Self> {
+        Self::of_serial(serial).filter(|_| real_serial(serial).is_some())
     }
+}
 
-    fn marks_of(&self, hardware: &Hardware) -> Vec<Mark> {
-        match self.supports(Feature::SharedMarks) {
-            true => hardware.telling_marks(),
-            false => hardware.marks().collect(),
-        }
-    }
-
+impl State {
     /// The marks by which the machine of a report is recognised.
-    pub(super) fn marks_of_report(&self, sighting: &DiscoveryReport) -> Vec<Mark> {
-        let mut marks = self.marks_of(&sighting.hardware);
+    pub(super) fn marks_of_report(sighting: &DiscoveryReport) -> Vec<Mark> {
+        let mut marks = sighting.hardware.telling_marks();
         marks.push(Mark::of_mac(sighting.mac));
         marks
     }
 
     /// Whether a mark that two machines have is only the serial of their chassis.
-    fn is_of_chassis(&self, mark: &Mark, one: &Hardware, other: &Hardware) -> bool {
-        self.supports(Feature::SharedMarks)
-            && Mark::of_serial(&one.serial).as_ref() == Some(mark)
-            && one.has_other_board_than(other)
+    fn is_of_chassis(mark: &Mark, one: &Hardware, other: &Hardware) -> bool {
+        Mark::of_serial(&one.serial).as_ref() == Some(mark) && one.has_other_board_than(other)
     }
 
     /// The known or former machine with which a report has most in common.
@@ -63,10 +56,10 @@ impl State {
             }
         }
         let hardware = &sighting.hardware;
-        for mark in self.marks_of_report(sighting) {
+        for mark in Self::marks_of_report(sighting) {
             let is_neighbour = |machine: Uuid| {
                 self.inventory(machine)
-                    .is_some_and(|it| self.is_of_chassis(&mark, hardware, &it.sighting.hardware))
+                    .is_some_and(|it| Self::is_of_chassis(&mark, hardware, &it.sighting.hardware))
             };
             let range = mark.all(Uuid::nil(), Uuid::max());
             // Two are enough for a tie.
@@ -104,10 +97,10 @@ impl State {
 
     /// An ignored machine of which a report has a part.
     pub(super) fn ignored_like(&self, hardware: &Hardware) -> Option<Mac> {
-        self.marks_of(hardware).iter().find_map(|mark| {
+        hardware.telling_marks().iter().find_map(|mark| {
             let is_neighbour = |mac: &Mac| {
                 let other = self.discovery.discovered.get(mac);
-                other.is_some_and(|it| self.is_of_chassis(mark, hardware, &it.sighting.hardware))
+                other.is_some_and(|it| Self::is_of_chassis(mark, hardware, &it.sighting.hardware))
             };
             let all = self
                 .discovery
@@ -136,9 +129,9 @@ impl State {
 
     /// Why no rule may install a further node of a chassis. A known machine with a new board looks just like one.
     pub(super) fn against_chassis_node(&self, hardware: &Hardware) -> Option<String> {
-        let serial = self.mark_of_serial(&hardware.serial)?;
+        let serial = Mark::of_real_serial(&hardware.serial)?;
         let data = hardware.data()?;
-        (self.supports(Feature::SharedMarks) && self.has_known(&serial))
+        self.has_known(&serial)
             .then(|| format!("{data}, and another machine has its {}", serial.0))
     }
 
@@ -162,12 +155,10 @@ impl State {
         };
         let is_known = |disk: &Disk| Mark::of_disk(disk).is_some_and(|it| self.has_known(&it));
         let shared = at_risk.into_iter().find(|it| it.remote && is_known(it))?;
-        self.supports(Feature::SharedMarks).then(|| {
-            format!(
-                "it may erase disk {}, which another machine has too; name a local one in param `install-disk`",
-                shared.name
-            )
-        })
+        Some(format!(
+            "it may erase disk {}, which another machine has too; name a local one in param `install-disk`",
+            shared.name
+        ))
     }
 }
 

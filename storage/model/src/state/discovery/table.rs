@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use uuid::Uuid;
 
+use crate::records::HardwareMarks as _;
 use crate::state::indexes::update;
 use crate::state::{Row, RowKey};
 use crate::{Discovered, FormerMark, Inventory, Mac, Machine, Mark, Tally, Timestamp};

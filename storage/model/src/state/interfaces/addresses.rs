@@ -8,7 +8,7 @@ use super::NetworkSource;
 use crate::netplan::{DeclaredNetwork, InterfaceKind};
 use crate::state::dns::host_names::os_host_name;
 use crate::state::table::State;
-use crate::{Feature, Mac, Machine, Timestamp, Zone};
+use crate::{Mac, Machine, Timestamp, Zone};
 
 /// The most machines with one static address that are looked at. A claim can give it to a thousand.
 const SHARERS_MAX: usize = 8;
@@ -322,6 +322,6 @@ impl State {
 
     /// Whether an address is kept from new clients, because an operator has given it to a machine.
     pub(in crate::state) fn is_static_address(&self, address: Ipv4Addr) -> bool {
-        self.supports(Feature::MachineInterfaces) && self.networks.is_assigned(address.into())
+        self.networks.is_assigned(address.into())
     }
 }

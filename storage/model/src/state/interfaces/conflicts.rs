@@ -5,7 +5,7 @@ use std::net::{IpAddr, Ipv4Addr};
 use super::NetworkSource;
 use crate::state::dhcp::fixed::Fixed;
 use crate::state::table::State;
-use crate::{Feature, Mac, Machine, Object, Reservation, SubnetMode, Timestamp};
+use crate::{Mac, Machine, Object, Reservation, SubnetMode, Timestamp};
 
 /// What else has a static address, or may get it.
 #[derive(Clone, Copy, Debug)]
@@ -40,9 +40,6 @@ impl State {
 
     /// The conflicts that the write of a machine, a profile or a reservation may have caused.
     pub fn address_conflicts(&self, object: &Object) -> Vec<AddressConflict<'_>> {
-        if !self.supports(Feature::MachineInterfaces) {
-            return Vec::new();
-        }
         match object {
             // A new machine has got its UUID only in the state.
             Object::Machine(written) => self

@@ -15,7 +15,7 @@ use crate::netplan::{self, DeclaredNetwork, InterfaceKind, NetworkOmission};
 use crate::state::objects::params::GLOBAL;
 use crate::state::row::{Row, RowKey};
 use crate::state::table::{Context, State};
-use crate::{Feature, Machine, MachineClaim, Object, ObjectKind};
+use crate::{Machine, MachineClaim, Object, ObjectKind};
 
 const NETWORK: &str = "network";
 
@@ -282,8 +282,7 @@ impl State {
 
     /// Notes who sets the static addresses of an object that is about to be written.
     pub(in crate::state) fn note_network_author(&mut self, context: Context<'_>, object: &Object) {
-        let source = NetworkSource::of_object(object);
-        let Some(source) = source.filter(|_| self.supports(Feature::MachineInterfaces)) else {
+        let Some(source) = NetworkSource::of_object(object) else {
             return;
         };
         let known = self.object(object.kind(), &object.key());

@@ -5,7 +5,7 @@ use uuid::Uuid;
 use super::variables::Variables;
 use crate::expression::When;
 use crate::state::table::{Context, State};
-use crate::{Block, Choice, Feature, Job, Run, RunPhase, StepOutcome};
+use crate::{Block, Choice, Job, Run, RunPhase, StepOutcome};
 
 /// What a machine does at a step that it comes to.
 pub(super) enum Entry {
@@ -33,9 +33,7 @@ impl State {
         if run.after_reboot.is_some() {
             let is_announced = job.task(run.step).is_some_and(|it| it.reboots);
             let mut rebooting = self.jobs.rebooting(job.id);
-            return self.supports(Feature::JobSlots)
-                && !is_announced
-                && rebooting.any(|it| it != run.machine);
+            return !is_announced && rebooting.any(|it| it != run.machine);
         }
         let mut choices = job
             .blocks_of(run.step)

@@ -1,7 +1,7 @@
 //! `always`: the steps that a machine does after a failure or a cancel, before it has failed or leaves its job.
 
 use crate::state::table::{Context, State};
-use crate::{Block, Failure, Feature, Job, Run, RunPhase, StepOutcome, StepResult};
+use crate::{Block, Failure, Job, Run, RunPhase, StepOutcome, StepResult};
 
 impl State {
     pub(super) fn is_cancelled(&self, job: u64) -> bool {
@@ -53,8 +53,7 @@ impl State {
         let around = Vec::from_iter(job.blocks_of(run.step).filter(is_due));
         let is_in_always = |block: &Block| block.always.is_some_and(|always| run.step >= always);
         // The `always` of a nested workflow is a part of each workflow around it.
-        let cleans_up_inside = self.supports(Feature::OuterCleanup)
-            && around.iter().any(|(_, block)| is_in_always(block));
+        let cleans_up_inside = around.iter().any(|(_, block)| is_in_always(block));
         let mut failure: Option<Failure> = None;
         for (number, block) in around {
             // After a failure in `always` itself, a person may retry that very step.
@@ -78,7 +77,9 @@ impl State {
             outermost.cleanup.extend(steps.filter(is_its));
         }
         let mut failure = failure?;
-        failure.cleanup.retain(|step| self.may_clean_up(run, *step));
+        failure
+            .cleanup
+            .retain(|step| Self::may_clean_up(run, *step));
         failure.cleanup.sort_unstable();
         failure.cleanup.dedup();
         Some(failure).filter(|it| !it.cleanup.is_empty())
@@ -86,10 +87,10 @@ impl State {
 
     /// A cancel of the whole job adds no step for a machine that was cancelled before. That one may stand in `always`
     /// only to do a step with `one` for other machines.
-    fn may_clean_up(&self, run: &Run, step: usize) -> bool {
+    fn may_clean_up(run: &Run, step: usize) -> bool {
         match &run.failure {
             Some(earlier) if earlier.phase == RunPhase::Cancelled => {
-                earlier.cleanup.contains(&step) || !self.supports(Feature::OuterCleanup)
+                earlier.cleanup.contains(&step)
             }
             _ => true,
         }

@@ -11,7 +11,7 @@ use crate::command::{Rejection, Steering};
 use crate::state::PAUSED;
 use crate::state::access::lost_rights::can_lose_rights;
 use crate::state::table::{Context, State};
-use crate::{Feature, Job, JobPhase, Run, RunPhase, StepOutcome, Work};
+use crate::{Job, JobPhase, Run, RunPhase, StepOutcome, Work};
 
 impl Steering {
     /// Whether it can be said about a machine in this phase.
@@ -96,11 +96,8 @@ impl State {
 
     /// Lets a job run on the rights of whoever resumes it, unless its user still has them.
     fn take_over(&mut self, context: Context<'_>, job: &Job) -> Result<(), Rejection> {
-        if !self.supports(Feature::WorkEndsWithPermission) {
-            return Ok(());
-        }
         if self.may_not_run(context.actor, job, self.open_runs(job.id)) {
-            return Err(lost_on_the_way(self, context.actor));
+            return Err(lost_on_the_way(context.actor));
         }
         if self.user_of_job(job) != context.actor && !self.has_its_rights(job) {
             self.change_status(job.id, |it| it.taken_by = Some(context.actor.clone()));
@@ -160,8 +157,7 @@ impl State {
     /// Whether nothing of a machine's step has begun, and only its own agent can begin it. A step with `one` would be
     /// skipped for all machines, although another one could do it.
     fn can_skip_wait(&self, run: &Run) -> bool {
-        self.supports(Feature::JobRecovery)
-            && run.phase == RunPhase::Ready
+        run.phase == RunPhase::Ready
             && run.order.is_none()
             && run.delegate.is_none()
             && run.after_reboot.is_none()
@@ -215,10 +211,7 @@ impl State {
         } else if self.is_paused() {
             without("the cluster was restored")
         } else if !self.has_its_rights(job) && self.take_over(context, job).is_err() {
-            without(self.wording(
-                "rights for them are missing",
-                "permissions for them are missing",
-            ))
+            without("permissions for them are missing")
         } else {
             self.change_status(job.id, |status| status.is_cancelled = true);
             self.set_job_phase(context, job.id, JobPhase::Running, false, said.to_owned());

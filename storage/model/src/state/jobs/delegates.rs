@@ -7,7 +7,7 @@ use super::variables::Variables;
 use crate::command::StepReport;
 use crate::expression::When;
 use crate::state::table::{Context, State};
-use crate::{Environment, Feature, Job, Machine, NextAction, Run, RunPhase, StepOutcome};
+use crate::{Environment, Job, Machine, NextAction, Run, RunPhase, StepOutcome};
 
 /// With this output, a script that asks to run again asks for another delegate.
 const DECLINE: &str = "muster-decline";
@@ -47,10 +47,8 @@ impl State {
     }
 
     /// Whether a script says that its machine cannot do the step.
-    pub(super) fn is_declined(&self, report: &StepReport) -> bool {
-        self.supports(Feature::JobRecovery)
-            && report.sequel == Some(NextAction::Again)
-            && report.outputs.contains_key(DECLINE)
+    pub(super) fn is_declined(report: &StepReport) -> bool {
+        report.sequel == Some(NextAction::Again) && report.outputs.contains_key(DECLINE)
     }
 
     /// Gives a declined step to a candidate that has not been tried. The step fails if there is none.
@@ -130,7 +128,7 @@ impl State {
             self.machine_with_uuid(candidate)
                 .is_some_and(|it| !self.is_own_os(&it.bootenv)),
             candidate == run.machine,
-            last_failure.filter(|_| self.supports(Feature::JobRecovery)),
+            last_failure,
             has_own_step,
             steps.iter().sum::<usize>(),
         )

@@ -9,7 +9,7 @@ use super::blocks::Entry;
 use super::plan::BOOT_SECS;
 use crate::state::DISCOVERY;
 use crate::state::table::{Context, State};
-use crate::{Feature, Job, Log, Run, RunPhase, StepOutcome, StepResult, Work};
+use crate::{Job, Log, Run, RunPhase, StepOutcome, StepResult, Work};
 
 /// How long an agent that should be running may take to ask for its step, in seconds.
 pub(super) const AGENT_SECS: u32 = 180;
@@ -161,7 +161,7 @@ impl State {
                     .is_some_and(|it| it.delegate.is_some() || matches!(it.work, Work::Approve(_)))
         };
         let mut newest_first = run.results.iter().rev();
-        let last = newest_first.find(|it| !self.supports(Feature::JobSlots) || !says_nothing(it));
+        let last = newest_first.find(|it| !says_nothing(it));
         // A dead machine must not hold up the end of a job for long.
         let has_failed_script =
             |it: &StepResult| run.failure.is_some() && job.task(it.step).is_some();
@@ -292,7 +292,7 @@ impl State {
         let could_pass_on = run.deadline <= Some(run.since.plus_secs(PASS_ON_SECS.into()));
         if awaits_agent && self.was_busy(&run) {
             self.begin(context, &job, run);
-        } else if awaits_agent && could_pass_on && self.supports(Feature::JobSlots) {
+        } else if awaits_agent && could_pass_on {
             self.reassign_step(context, &job, run);
         } else {
             self.give_up(context, &job, run);
@@ -318,9 +318,7 @@ impl State {
                 StepOutcome::Interrupted,
                 "the order has not ended".to_owned(),
             ),
-            Some(Work::Boot(bootenv))
-                if bootenv == DISCOVERY && self.supports(Feature::TakeOverSteps) =>
-            {
+            Some(Work::Boot(bootenv)) if bootenv == DISCOVERY => {
                 let why = format!(
                     "the machine has not reported its hardware for {minutes} min; check PXE with `muster machines bmc check {}`, and that its subnet has `discovery: true`",
                     run.name

@@ -5,13 +5,12 @@
 
 use crate::command::Rejection;
 use crate::state::State;
-use crate::{Feature, Job, Run, RunPhase};
+use crate::{Job, Run, RunPhase};
 
 impl State {
     /// Whether a new job may have a machine that is still in this run.
     pub(super) fn may_inspect(&self, new: &Job, run: &Run) -> bool {
-        self.supports(Feature::JobRecovery)
-            && new.is_inline
+        new.is_inline
             && run.phase == RunPhase::Failed
             && self.open_runs_of(run.machine).count() == 1
     }

@@ -6,8 +6,8 @@ use crate::command::Rejection;
 use crate::state::DISCOVERY;
 use crate::state::table::{Context, State};
 use crate::{
-    BmcChange, Bootenv, Feature, InstallPhase, Job, LOCAL, Machine, PoolPhase, PowerPhase, Run,
-    RunPhase, StepOutcome, Work,
+    BmcChange, Bootenv, InstallPhase, Job, LOCAL, Machine, PoolPhase, PowerPhase, Run, RunPhase,
+    StepOutcome, Work,
 };
 
 impl State {
@@ -64,7 +64,7 @@ impl State {
         let Some(machine) = self.machine_with_uuid(run.machine) else {
             return;
         };
-        if self.supports(Feature::JobSlots) && run.former_bootenv.is_none() {
+        if run.former_bootenv.is_none() {
             run.former_bootenv = Some(machine.bootenv.clone());
         }
         // The bootenv of a released machine may be that of its former claim.
@@ -201,9 +201,7 @@ impl State {
             .power(run.machine)
             .is_some_and(|power| power.open_order().is_some());
         let inventory = self.inventory(run.machine);
-        self.supports(Feature::TakeOverSteps)
-            && !is_switching
-            && inventory.is_some_and(|inventory| inventory.seen_at > run.since)
+        !is_switching && inventory.is_some_and(|inventory| inventory.seen_at > run.since)
     }
 
     /// Cancels the install and the power order of a step, if they are open.

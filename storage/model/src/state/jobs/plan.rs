@@ -18,7 +18,7 @@ use uuid::Uuid;
 use crate::command::{Actor, JobOrder};
 use crate::state::State;
 use crate::state::budgets::{Budget, row_cost, too_costly};
-use crate::{Feature, Hardware, Job, Machine, MachinePool, Run, Timestamp, Workflow, cost};
+use crate::{Hardware, Job, Machine, MachinePool, Run, Timestamp, Workflow, cost};
 
 /// How long a step waits for its machine, in seconds. Large machines need ten minutes for their firmware alone.
 pub(super) const BOOT_SECS: u32 = 1800;
@@ -99,7 +99,7 @@ impl State {
             is_inline: order.task.is_some(),
             hides_reservations: order.hides_reservations,
             skipped: order.skipped.clone(),
-            schema: self.supports(Feature::MachineUses).then(|| self.schema()),
+            schema: Some(self.schema()),
         };
         let mut plan = Plan {
             job,
@@ -125,14 +125,12 @@ impl State {
 impl State {
     /// Decides once which tasks of a job erase its disks.
     pub(in crate::state) fn settle_erasing_tasks(&self, job: &mut Job) {
-        if self.supports(Feature::DiskStates) {
-            let is_release = self.all::<MachinePool>().any(|pool| {
-                job.name == pool.workflow() && job.ordered_by == MachinePool::actor(&pool.name)
-            });
-            job.tasks
-                .values_mut()
-                .for_each(|task| task.settle_erases_disks(is_release));
-        }
+        let is_release = self.all::<MachinePool>().any(|pool| {
+            job.name == pool.workflow() && job.ordered_by == MachinePool::actor(&pool.name)
+        });
+        job.tasks
+            .values_mut()
+            .for_each(|task| task.settle_erases_disks(is_release));
     }
 }
 
@@ -148,9 +146,6 @@ impl Plan {
 
     /// Every node keeps the job in memory, also for some time after its end.
     fn check_cost(&mut self, state: &State, cost_of_runs: u64) {
-        if !state.supports(Feature::Budgets) {
-            return;
-        }
         let params = cost(&self.job.params);
         let whole = row_cost(&self.job).saturating_add(cost_of_runs);
         if params > Job::PARAMS_COST_MAX {

@@ -11,8 +11,8 @@ use crate::state::budgets::{Budget, row_cost};
 use crate::state::row::{Row, RowKey};
 use crate::state::table::{Context, State};
 use crate::{
-    Feature, Job, NextAction, Object, Output, ParamsMut, Profile, Revision, Run, RunPhase,
-    StepOutcome, StepResult,
+    Job, NextAction, Object, Output, ParamsMut, Profile, Revision, Run, RunPhase, StepOutcome,
+    StepResult,
 };
 
 impl StepResult {
@@ -46,8 +46,7 @@ impl State {
         else {
             return;
         };
-        let is_refused_reboot = self.supports(Feature::JobSlots)
-            && run.phase == RunPhase::Running
+        let is_refused_reboot = run.phase == RunPhase::Running
             && run.start.is_some_and(|it| it.id == report.start)
             && job.running_script(&run).is_none();
         if is_refused_reboot {
@@ -65,7 +64,7 @@ impl State {
         if let Some(silence) = run.results.pop_if(|it| it.start == Some(report.start)) {
             run.since = silence.began_at;
         }
-        if self.is_declined(report) {
+        if Self::is_declined(report) {
             self.pass_on(context, &job, run, report);
             return self.settle_job(context, &job);
         }
@@ -135,7 +134,7 @@ impl State {
         run: &Run,
         report: &StepReport,
     ) -> Result<(), Rejection> {
-        let outputs = outputs_in(report, self.supports(Feature::JobSlots).then_some(run.step));
+        let outputs = outputs_in(report, run.step);
         let known = outputs.iter().filter_map(|it| {
             let key = (it.job, it.machine, it.name.clone());
             self.jobs.outputs.get(&key)
@@ -221,9 +220,9 @@ fn without<V: Clone>(values: &BTreeMap<String, V>, names: &[&String]) -> BTreeMa
 }
 
 /// Each output of a report twice: as that of its machine, and with its step as the newest of its name.
-fn outputs_in(report: &StepReport, step: Option<usize>) -> Vec<Output> {
+fn outputs_in(report: &StepReport, step: usize) -> Vec<Output> {
     let both = report.outputs.iter().flat_map(|(name, value)| {
-        [(report.machine, None), (Uuid::nil(), step)].map(|(machine, step)| Output {
+        [(report.machine, None), (Uuid::nil(), Some(step))].map(|(machine, step)| Output {
             job: report.job,
             machine,
             name: name.clone(),

@@ -7,7 +7,7 @@ use uuid::Uuid;
 use crate::event::{Action, Subject};
 use crate::state::table::{Context, State};
 use crate::stored_texts::IN_CLEANUP;
-use crate::{Alert, AlertKind, Feature, Job, JobPhase, NodeId, Run, RunPhase, StepOutcome};
+use crate::{Alert, AlertKind, Job, JobPhase, NodeId, Run, RunPhase, StepOutcome};
 
 /// While so many machines of a job wait for their agents, none leaves the queue or a pause. So an order or a resume begins
 /// few steps, and no step waits out its time because the nodes are busy with the others.
@@ -23,7 +23,7 @@ impl State {
     pub(super) fn lets_steps_begin(&self, job: u64) -> bool {
         self.job(job).is_some_and(|(_, status)| match status.phase {
             JobPhase::Running => true,
-            JobPhase::Paused => !status.is_held && self.supports(Feature::JobSlots),
+            JobPhase::Paused => !status.is_held,
             _ => false,
         })
     }
@@ -172,7 +172,6 @@ impl State {
             return;
         }
         self.pause_job(context, job, true, why.clone());
-        self.audit_hold(context, job);
         self.alert_pause(context, job, machine, why);
     }
 

@@ -7,7 +7,7 @@ use uuid::Uuid;
 
 use crate::expression::{self, Known, Variable, When};
 use crate::state::State;
-use crate::{Block, Feature, Job, LOCAL, Machine, Output, OutputValue, PowerAction, Run};
+use crate::{Block, Job, LOCAL, Machine, Output, OutputValue, PowerAction, Run};
 
 static NO_PARAMS: BTreeMap<String, Value> = BTreeMap::new();
 
@@ -94,8 +94,7 @@ impl<'a> Variables<'a> {
     /// Wake-on-LAN counts as a BMC, except for a step that it cannot do.
     fn has_controller(&self) -> bool {
         let (state, machine) = (self.state, self.machine);
-        let is_beyond_waking = state.supports(Feature::WakeOnlySteps)
-            && state.can_only_wake(machine)
+        let is_beyond_waking = state.can_only_wake(machine)
             && self
                 .power
                 .is_some_and(|action| state.driver_refusal(machine, action).is_some());

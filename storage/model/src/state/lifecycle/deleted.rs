@@ -11,9 +11,7 @@ use crate::journal::Act;
 use crate::rules::invalid;
 use crate::state::row::{Row, RowKey};
 use crate::state::table::{Context, State};
-use crate::{
-    DeletedMachine, DiskContents, Feature, Lifecycle, Machine, Object, Revision, Timestamp,
-};
+use crate::{DeletedMachine, DiskContents, Lifecycle, Machine, Object, Revision, Timestamp};
 
 /// The grace period, unless the settings have another.
 const DEFAULT_DAYS: u16 = 30;
@@ -58,7 +56,7 @@ impl State {
         let bmc_passwords = self.power_or_blank(machine.uuid).passwords;
         let has_secrets =
             !machine.sealed.is_empty() || machine.has_real_bmc() || !bmc_passwords.is_empty();
-        if !self.supports(Feature::Lifecycle) || !(has_row || has_secrets) {
+        if !(has_row || has_secrets) {
             return;
         }
         let mut stripped = machine.clone();

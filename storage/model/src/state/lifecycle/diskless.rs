@@ -7,8 +7,8 @@ use crate::command::Rejection;
 use crate::event::{Action, Subject};
 use crate::state::table::{Context, State};
 use crate::{
-    Content, DISKLESS_HOST_KEY, DisklessBoot, DisklessReport, Feature, InstalledMedium, LOCAL,
-    Lifecycle, Machine, Medium, NodeId, Object, Sealed, Step, Timestamp,
+    Content, DISKLESS_HOST_KEY, DisklessBoot, DisklessReport, InstalledMedium, LOCAL, Lifecycle,
+    Machine, Medium, NodeId, Object, Sealed, Step, Timestamp,
 };
 
 impl State {
@@ -184,11 +184,10 @@ impl State {
 
     /// The param with the host key, if a content pack uses one. It has another name if the site used this one before.
     pub fn host_key_param(&self) -> Option<&str> {
-        let key = format!("param/{DISKLESS_HOST_KEY}");
         let renamed = self
             .all::<Content>()
-            .find_map(|pack| pack.renamed.get(&key));
-        let name = renamed.map_or(DISKLESS_HOST_KEY, String::as_str);
+            .find_map(|pack| pack.renamed_param(DISKLESS_HOST_KEY));
+        let name = renamed.unwrap_or(DISKLESS_HOST_KEY);
         (self.is_secure(name) && !self.is_own_param(name)).then_some(name)
     }
 
@@ -226,10 +225,7 @@ impl State {
 
     /// Whoever has had a machine knows its host key, so it gets a new one when it changes hands.
     pub(in crate::state) fn delete_host_key(&mut self, context: Context<'_>, uuid: Uuid) {
-        let Some(param) = self
-            .host_key_param()
-            .filter(|_| self.supports(Feature::Diskless))
-        else {
+        let Some(param) = self.host_key_param() else {
             return;
         };
         let has_key = |known: &&Machine| known.sealed.contains_key(param);

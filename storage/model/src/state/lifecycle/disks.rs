@@ -4,11 +4,12 @@ use serde_json::Value;
 use uuid::Uuid;
 
 use crate::layout::StoragePlan;
+use crate::records::ChooseDisks as _;
 use crate::state::table::State;
 use crate::{
-    BmcChange, Bootenv, CONFIRM_INSTALL, Disk, DiskChoice, DiskContents, DiskState, Feature,
-    Hardware, INSTALL_DISK, Install, InstallDisks, InstallPhase, InstalledMedium, Job, Lifecycle,
-    Machine, Medium, ObjectKind, PowerAction, Run, Status, Timestamp,
+    BmcChange, Bootenv, CONFIRM_INSTALL, Disk, DiskChoice, DiskContents, DiskState, Hardware,
+    INSTALL_DISK, Install, InstallDisks, InstallPhase, InstalledMedium, Job, Lifecycle, Machine,
+    Medium, ObjectKind, PowerAction, Run, Status, Timestamp,
 };
 
 impl State {
@@ -79,14 +80,13 @@ impl State {
 
     fn why_os_is_there(&self, machine: Uuid, bootenv: &str) -> Option<&'static str> {
         let lifecycle = self.lifecycle(machine);
-        let knows_writes = self.supports(Feature::DiskStates);
         let mut with_os = lifecycle
             .all_disks()
             .filter(|disk| disk.last_os() == Some(bootenv));
         with_os.find_map(|disk| match disk.contents {
             DiskContents::Os => Some("it already has this OS"),
             _ if disk.bootenv.is_none() => Some("it may still have this OS, because its erase has not succeeded"),
-            _ if disk.may_be_written || !knows_writes => None,
+            _ if disk.may_be_written => None,
             _ => Some("it may still have this OS, because its last installer is not known to have written"),
         })
     }
@@ -211,9 +211,6 @@ impl State {
 
     /// An installer has got its kernel.
     pub(in crate::state) fn note_install_start(&mut self, install: &Install) {
-        if !self.supports(Feature::DiskStates) {
-            return self.note_install_by_schema_8(install, DiskContents::PartlyWritten);
-        }
         self.keep_doubts(install.machine);
         let mut lifecycle = self.lifecycle(install.machine).into_owned();
         let (targets, hardware) = (
@@ -238,14 +235,6 @@ impl State {
 
     /// An installer has reported its end.
     pub(in crate::state) fn note_install_end(&mut self, install: &Install, status: Status) {
-        if !self.supports(Feature::DiskStates) {
-            let contents = if status == Status::Failed {
-                DiskContents::PartlyWritten
-            } else {
-                DiskContents::Os
-            };
-            return self.note_install_by_schema_8(install, contents);
-        }
         // The node that has sent the kernel may have died before it could say so.
         if !install.started {
             self.note_install_start(install);
@@ -292,7 +281,7 @@ impl State {
             path == CONFIRM_INSTALL
                 || install.phase == InstallPhase::Open && self.is_last_question(install, path)
         };
-        if self.supports(Feature::DiskStates) && self.install(machine).is_some_and(may_write) {
+        if self.install(machine).is_some_and(may_write) {
             self.start_attempt(machine, at);
             self.change_disks(machine, |lifecycle, _| lifecycle.allow_writes());
         }
@@ -300,7 +289,7 @@ impl State {
 
     /// Whether an installer may write after it has got this file, without asking a node again.
     fn is_last_question(&self, install: &Install, path: &str) -> bool {
-        // Packs had no `confirms_install` before schema 9, although their installers confirm.
+        // A copy of a pack from before schema 9 lacks `confirms_install`, although its installer confirms.
         self.bootenv(&install.bootenv).is_some_and(|bootenv| {
             !bootenv.confirms_install
                 && bootenv.file(path).is_some()
@@ -310,7 +299,6 @@ impl State {
 
     /// The script of a step has started.
     pub(in crate::state) fn note_script_start(&mut self, job: &Job, run: &Run) {
-        self.note_script_by_schema_8(job, run, DiskContents::PartlyWritten);
         if job.erases_disks(run, run.step) {
             let now = self.time();
             self.keep_doubts(run.machine);
@@ -322,7 +310,6 @@ impl State {
 
     /// The script of a step has succeeded.
     pub(in crate::state) fn note_script_success(&mut self, job: &Job, run: &Run) {
-        self.note_script_by_schema_8(job, run, DiskContents::Erased);
         if job.erases_disks(run, run.step) {
             let now = self.time();
             self.change_disks(run.machine, |lifecycle, hardware| {
@@ -333,9 +320,6 @@ impl State {
 
     /// Whether a step is known to erase the OS.
     pub fn erases_os(&self, job: &Job, run: &Run, step: usize) -> bool {
-        if !self.supports(Feature::DiskStates) {
-            return self.erases_os_by_schema_8(job, run, step);
-        }
         if !job.erases_disks(run, step) {
             return false;
         }
@@ -365,17 +349,15 @@ impl State {
         });
     }
 
-    /// Changes the states of a machine's disks, from schema 9 on.
+    /// Changes the states of a machine's disks.
     pub(in crate::state) fn change_disks(
         &mut self,
         machine: Uuid,
         change: impl FnOnce(&mut Lifecycle, Option<&Hardware>),
     ) {
-        if self.supports(Feature::DiskStates) {
-            let mut lifecycle = self.lifecycle(machine).into_owned();
-            change(&mut lifecycle, self.hardware(machine));
-            self.put_disks(lifecycle);
-        }
+        let mut lifecycle = self.lifecycle(machine).into_owned();
+        change(&mut lifecycle, self.hardware(machine));
+        self.put_disks(lifecycle);
     }
 
     fn put_disks(&mut self, lifecycle: Lifecycle) {

@@ -6,7 +6,7 @@ use uuid::Uuid;
 use crate::command::Rejection;
 use crate::rules::invalid;
 use crate::state::table::State;
-use crate::{Attempt, Feature, InstallPhase};
+use crate::{Attempt, InstallPhase};
 
 /// The most bytes in all keys of a machine. The three usual ones take less than a quarter of this.
 const BYTES_MAX: usize = 4 << 10;
@@ -44,9 +44,6 @@ impl State {
         keys: &[String],
     ) -> Result<bool, Rejection> {
         let refused = |why: &str| Err(Rejection::Conflict(why.to_owned()));
-        if !self.supports(Feature::HostKeys) {
-            return refused("host keys are stored only after `muster cluster finalize`");
-        }
         if keys.is_empty() {
             return Err(unusable());
         }

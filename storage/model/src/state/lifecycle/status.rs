@@ -2,8 +2,8 @@
 
 use crate::state::table::State;
 use crate::{
-    DiskContents, DiskState, Feature, Install, InstallPhase, LOCAL, Lifecycle, Machine, PoolPhase,
-    Pooled, ServiceNote,
+    DiskContents, DiskState, Install, InstallPhase, LOCAL, Lifecycle, Machine, PoolPhase, Pooled,
+    ServiceNote,
 };
 
 /// The most characters of an installer's report in a reason.
@@ -182,16 +182,10 @@ impl State {
                 format!("{writer}, whose installer cannot report its result"),
             ),
             DiskContents::Os => (MachineStatus::Installed, writer.to_owned()),
-            DiskContents::PartlyWritten
-                if self.supports(Feature::DiskStates)
-                    && disk.bootenv.is_some()
-                    && !disk.may_be_written =>
-            {
-                (
-                    MachineStatus::Failed,
-                    format!("{writer} was stopped, and is not known to have written"),
-                )
-            }
+            DiskContents::PartlyWritten if disk.bootenv.is_some() && !disk.may_be_written => (
+                MachineStatus::Failed,
+                format!("{writer} was stopped, and is not known to have written"),
+            ),
             DiskContents::PartlyWritten => (
                 MachineStatus::Failed,
                 format!("{writer} has started on its disk, and has not finished"),

@@ -11,7 +11,7 @@ use crate::{DeletedMachine, Lifecycle, Mac, Revision, Timestamp};
 
 #[derive(Clone, Debug, Default)]
 pub(in crate::state) struct LifecycleTables {
-    pub(super) present: BTreeMap<Uuid, Arc<Lifecycle>>,
+    pub(in crate::state) present: BTreeMap<Uuid, Arc<Lifecycle>>,
     pub(super) deleted: BTreeMap<(Uuid, Revision), Arc<DeletedMachine>>,
     pub(super) pruned_by_mac: BTreeSet<(Mac, Revision, Uuid)>,
     pub(super) deleted_by_time: BTreeSet<(Timestamp, RowKey)>,

@@ -5,12 +5,14 @@ use std::collections::BTreeSet;
 use serde_json::Value;
 
 use crate::layout::{INSTALL_STORAGE, LAYOUT_FORMAT, StorageLayout, StoragePlan};
-use crate::{
-    Content, DiskChoice, Feature, Hardware, INSTALL_DISK, Machine, Medium, ObjectKind, State,
-};
+use crate::records::ChooseDisks as _;
+use crate::{Content, DiskChoice, Hardware, INSTALL_DISK, Machine, Medium, ObjectKind, State};
 
 /// The content pack that declares the params of installs.
 const COMMON: &str = "common";
+
+/// The oldest version of that pack which knows all params that nodes read.
+const COMMON_VERSION_MIN: [u64; 3] = [1, 5, 0];
 
 /// The param with a layout in the installer's own language.
 const LAYOUT_HOOK: &str = "install-layout-hook";
@@ -25,17 +27,38 @@ impl Medium {
     }
 }
 
+impl Content {
+    /// The name that one of its params has in this site, if the site used its own name before.
+    pub fn renamed_param(&self, name: &str) -> Option<&str> {
+        self.renamed
+            .get(&format!("param/{name}"))
+            .map(String::as_str)
+    }
+}
+
 impl State {
     /// The name that a param of installs has in this site. It has another one if the site used its name before.
     pub fn install_param<'a>(&'a self, name: &'a str) -> &'a str {
         let common = self.get::<Content>(COMMON);
-        let renamed = common.and_then(|common| common.renamed.get(&format!("param/{name}")));
-        renamed.map_or(name, String::as_str)
+        common
+            .and_then(|common| common.renamed_param(name))
+            .unwrap_or(name)
     }
 
     /// Whether the site has declared a param itself, and may mean something else by its name than the built-in packs.
     pub fn is_own_param(&self, name: &str) -> bool {
         self.param(name).is_some() && !self.all::<Content>().any(|pack| pack.uses_param(name))
+    }
+
+    /// The installed pack `common`, if it is so old that its installers would ignore params which nodes rely on.
+    pub fn outdated_common(&self) -> Option<&Content> {
+        self.get::<Content>(COMMON).filter(|common| {
+            let numbers = common
+                .version
+                .split(['.', '-', '+'])
+                .map_while(|number| number.parse::<u64>().ok());
+            numbers.lt(COMMON_VERSION_MIN)
+        })
     }
 
     /// Whether an object belongs to a pack that requires `common`, as the built-in OSes and their copies do.
@@ -56,8 +79,7 @@ impl State {
     pub fn layout_param(&self) -> Option<&str> {
         let name = self.install_param(INSTALL_STORAGE);
         let schema = self.param(name)?.schema.as_ref()?;
-        (self.supports(Feature::StorageLayouts) && schema["format"] == LAYOUT_FORMAT)
-            .then_some(name)
+        (schema["format"] == LAYOUT_FORMAT).then_some(name)
     }
 
     /// The params from which [`State::storage_plan`] follows.
@@ -81,7 +103,7 @@ impl State {
             let preset = param(self.install_param("install-layout")).and_then(Value::as_str);
             Some(Ok(StorageLayout::of_preset(preset)))
         })?;
-        let plan = layout.and_then(|layout| layout.plan(param(INSTALL_DISK), self.schema()));
+        let plan = layout.and_then(|layout| layout.plan(param(INSTALL_DISK)));
         let is_of_vendor = medium.is_some_and(|medium| !medium.has_root_archive());
         let plan = plan.map(|plan| {
             if is_of_vendor {
@@ -102,16 +124,10 @@ impl State {
         param: impl Fn(&str) -> Option<&'v Value>,
         hardware: &'a Hardware,
     ) -> DiskChoice<'a> {
-        // The rules of schema 8 know the hook only by its plain name.
-        let hook = if self.supports(Feature::DiskStates) {
-            self.install_param(LAYOUT_HOOK)
-        } else {
-            LAYOUT_HOOK
-        };
         match param(INSTALL_DISK) {
             // A hook may choose disks itself.
-            None if param(hook).is_some() => DiskChoice::Unknown,
-            disk => hardware.choose_disks(disk, self.schema()),
+            None if param(self.install_param(LAYOUT_HOOK)).is_some() => DiskChoice::Unknown,
+            disk => hardware.choose_disks(disk),
         }
     }
 }

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use crate::command::{Command, Rejection};
 use crate::state::row::{Row, RowKey};
 use crate::state::table::{Context, State};
-use crate::{Feature, Listed as _, Machine, Object, ObjectKind, Record};
+use crate::{Listed as _, Machine, Object, ObjectKind, Record};
 
 /// The last version that a bundle writes of each machine, by name.
 pub(in crate::state) fn last_versions(commands: &[Command]) -> BTreeMap<&str, &Machine> {
@@ -33,8 +33,7 @@ impl State {
         command: &Command,
         last_versions: &BTreeMap<&str, &Machine>,
     ) -> Result<(), Rejection> {
-        let Some(taker) = written_machine(command).filter(|_| self.supports(Feature::MacSwaps))
-        else {
+        let Some(taker) = written_machine(command) else {
             return Ok(());
         };
         for mac in &taker.macs {

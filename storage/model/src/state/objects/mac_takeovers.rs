@@ -8,7 +8,7 @@ use uuid::Uuid;
 use super::mac_swaps::written_machine;
 use crate::command::{Command, Rejection};
 use crate::state::table::State;
-use crate::{Feature, Mac, Machine, Mark};
+use crate::{Mac, Machine, Mark};
 
 /// A machine that gets a MAC of another machine, which has an OS.
 #[derive(Clone, Debug)]
@@ -74,9 +74,6 @@ impl State {
 
     /// Refuses a command after which an installed machine would be erased at its next boot.
     pub(in crate::state) fn check_mac_takeovers(&self, command: &Command) -> Result<(), Rejection> {
-        if !self.supports(Feature::GuardedMacs) {
-            return Ok(());
-        }
         match self
             .mac_takeovers(command)
             .iter()

@@ -152,7 +152,7 @@ impl State {
         job.schema.is_none() || self.is_job_of_holder(job, machine)
     }
 
-    /// The params that the scripts, conditions and `needs` of a job see. Since schema 7, a holder's job lacks the
+    /// The params that the scripts, conditions and `needs` of a job see. A holder's job lacks the
     /// site-wide secrets that the holder may not read, and any other job lacks the params of the claim.
     pub fn params_in_job<'a>(
         &'a self,
@@ -239,7 +239,7 @@ impl State {
                 };
                 let holder = self.holders(&param.name).find(plain);
                 let holder = holder.map(|it| format!("{} `{}`", it.object.kind(), it.object.key()));
-                match holder.or_else(|| self.claim_with(|it| it.params.contains_key(&param.name))) {
+                match holder {
                     Some(holder) => Err(Rejection::InUse {
                         kind: ObjectKind::Param.to_string(),
                         key: param.name.clone(),

@@ -8,7 +8,7 @@ use crate::command::{Effect, Rejection};
 use crate::state::row::RowKey;
 use crate::state::table::{Context, State};
 use crate::state::uses::MachineUse;
-use crate::{Applied, AppliedField, Feature, Machine, Object, ObjectKind, SetName};
+use crate::{Applied, AppliedField, Machine, Object, ObjectKind, SetName};
 
 impl State {
     /// What each set has written into each object, by kind and key.
@@ -78,10 +78,7 @@ impl State {
         if self.active_install(machine.uuid).is_some() {
             return Some("it is being installed".to_owned());
         }
-        let lease = match self.supports(Feature::IdentifiedLeases) {
-            true => self.leases_on_cards(machine).next()?,
-            false => self.bound_leases(machine).next()?,
-        };
+        let lease = self.leases_on_cards(machine).next()?;
         Some(format!("it holds a lease for {}", lease.address))
     }
 
@@ -96,11 +93,7 @@ impl State {
         let machine = self
             .get::<Machine>(key)
             .filter(|_| kind == ObjectKind::Machine);
-        let why_kept = match self.supports(Feature::MachineUses) {
-            true => self.why_in_use(kind, key),
-            false => machine.and_then(|machine| self.why_busy(machine)),
-        };
-        if !is_own || why_kept.is_some() {
+        if !is_own || self.why_in_use(kind, key).is_some() {
             // This changed after the node had planned the apply. It plans again.
             let current = self.revision_of(kind, key);
             return Err(Rejection::Stale { current });

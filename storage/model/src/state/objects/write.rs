@@ -9,7 +9,7 @@ use crate::event::{Action, Subject};
 use crate::rules::{invalid, is_at, not_found};
 use crate::state::row::{Row, RowKey};
 use crate::state::table::{Context, State};
-use crate::{Feature, Machine, Object, ObjectKind, Record, Revision};
+use crate::{Machine, Object, ObjectKind, Record, Revision};
 
 impl State {
     pub(in crate::state) fn check_revision(
@@ -56,9 +56,7 @@ impl State {
         object: &Object,
         mode: PutMode,
     ) -> Result<Effect, Rejection> {
-        if let Object::Reservation(reservation) = object
-            && self.supports(Feature::UnservedReservations)
-        {
+        if let Object::Reservation(reservation) = object {
             reservation.check_address(self)?;
         }
         self.put_object(context, object, mode)
@@ -190,13 +188,7 @@ impl State {
         let holders = self
             .holders(name)
             .map(|holder| format!("{} `{}`", holder.object.kind(), holder.object.key()));
-        let claim = self.claim_with(|it| it.sealed.contains_key(name));
-        let named: Vec<String> = own
-            .into_iter()
-            .chain(holders)
-            .chain(claim)
-            .take(5)
-            .collect();
+        let named: Vec<String> = own.into_iter().chain(holders).take(5).collect();
         if named.is_empty() {
             return Ok(());
         }
@@ -237,9 +229,7 @@ impl State {
             self.check_shown(key, false)?;
         }
         let reserved = match &record.object {
-            Object::Machine(machine) if self.supports(Feature::ObjectChecks) => {
-                self.reservations_of(machine)
-            }
+            Object::Machine(machine) => self.reservations_of(machine),
             Object::Medium(medium) => self.user_of_medium(medium),
             Object::MachinePool(pool) => self.user_of_pool(&pool.name),
             _ => None,

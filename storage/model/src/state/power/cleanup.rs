@@ -4,8 +4,7 @@
 use crate::command::{Claimant, Rejection};
 use crate::state::table::{Context, State};
 use crate::{
-    BmcChange, Cleanup, Feature, Power, PowerAction, PowerOrder, PowerPhase, PowerState, PowerStep,
-    Turn,
+    BmcChange, Cleanup, Power, PowerAction, PowerOrder, PowerPhase, PowerState, PowerStep, Turn,
 };
 
 impl State {
@@ -24,7 +23,7 @@ impl State {
         let Some(order) = power.order.as_ref().filter(|order| order.ended.is_some()) else {
             return;
         };
-        if !self.supports(Feature::PowerCleanup) || power.may_flash || self.is_paused() {
+        if power.may_flash || self.is_paused() {
             return;
         }
         power.cleanup.take_if(|cleanup| {
@@ -52,8 +51,7 @@ impl State {
             }
             _ => {}
         }
-        cleanup.is_in_doubt |= self.supports(Feature::UnansweredChanges)
-            && matches!(order.action, PowerAction::Bios | PowerAction::Raid)
+        cleanup.is_in_doubt |= matches!(order.action, PowerAction::Bios | PowerAction::Raid)
             && order.may_be_unanswered();
         // Whoever cancels the boot into an install does not want the installer to start.
         let stops_install =

@@ -1,4 +1,4 @@
-//! Stores changes of hardware health and firmware, and raises an alert when a machine gets worse. Since schema 7.
+//! Stores changes of hardware health and firmware, and raises an alert when a machine gets worse.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -10,7 +10,7 @@ use crate::state::budgets::Budget;
 use crate::state::row::{Row, RowKey};
 use crate::state::table::{Context, State};
 use crate::{
-    Alert, AlertKind, Feature, FirmwareVersion, HardwareHealth, HealthLevel, HealthReading, NodeId,
+    Alert, AlertKind, FirmwareVersion, HardwareHealth, HealthLevel, HealthReading, NodeId,
     Timestamp,
 };
 
@@ -59,8 +59,7 @@ impl State {
 
     /// Whether a reading is worth a write.
     pub fn changes_health(&self, reading: &HealthReading) -> bool {
-        self.supports(Feature::HardwareHealth)
-            && self.health_after(reading, self.time()) != self.hardware_health(reading.machine)
+        self.health_after(reading, self.time()) != self.hardware_health(reading.machine)
     }
 
     /// What is known of a machine after a reading. One from its former BMC changes nothing.

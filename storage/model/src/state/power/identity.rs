@@ -3,7 +3,7 @@
 use uuid::Uuid;
 
 use crate::state::table::State;
-use crate::{BmcIdentity, BmcProblem, Feature, Machine, Power};
+use crate::{BmcIdentity, Machine, Mark, Power};
 
 impl State {
     /// Why the controller of a machine may be that of another one, which an order would then switch.
@@ -24,19 +24,13 @@ impl State {
             .places
             .range((place.clone(), Uuid::nil())..=(place, Uuid::max()));
         if all.any(|(_, other)| *other != machine.uuid) {
-            return Some(format!(
-                "another machine has the same {}; `muster doctor` names them",
-                self.wording(
-                    "controller, so neither is switched",
-                    "BMC, so neither is powered on or off"
-                )
-            ));
+            return Some("another machine has the same BMC, so neither is powered on or off; `muster doctor` names them".to_owned());
         }
         let serial = identity.serial.as_ref()?;
         if let Some(why) = self.unexpected_serial(machine, serial) {
             return Some(why);
         }
-        let serial = self.mark_of_serial(serial)?;
+        let serial = Mark::of_real_serial(serial)?;
         let tables = [&self.discovery.marks, &self.discovery.labelled];
         if tables
             .iter()
@@ -49,13 +43,9 @@ impl State {
             .flat_map(|it| it.range(serial.all(Uuid::nil(), Uuid::max())))
             .map(|(_, owner)| *owner);
         let why = format!(
-            "its {} says the {} of another machine; correct `bmc.address`",
-            self.bmc_word(),
+            "its BMC says the {} of another machine; correct `bmc.address`",
             serial.0
         );
-        if !self.supports(Feature::SharedMarks) {
-            return owners.next().map(|_| why);
-        }
         let is_foreign = !self.has_reported_guid(machine.uuid, identity)
             && owners.any(|owner| !self.has_other_controller(owner, identity));
         is_foreign
@@ -77,30 +67,5 @@ impl State {
         own.serial == identity.serial
             && is_same_guid == Some(false)
             && !self.has_reported_guid(machine, identity)
-    }
-
-    /// The identity that a node reports for the one that it has found. Before schema 6, the rules would take the
-    /// recorded controller for another one if it is spelled otherwise, and never give a turn for it.
-    pub fn identity_to_report(&self, machine: Uuid, found: &BmcIdentity) -> BmcIdentity {
-        let power = self.power_or_blank(machine);
-        let is_mistaken =
-            power.check_identity(found).is_ok() && self.check_controller(&power, found).is_err();
-        if is_mistaken {
-            power.identity
-        } else {
-            found.clone()
-        }
-    }
-
-    /// The problem, if a controller with this identity is not the recorded one.
-    pub(super) fn check_controller(
-        &self,
-        power: &Power,
-        found: &BmcIdentity,
-    ) -> Result<(), BmcProblem> {
-        match self.supports(Feature::SharedMarks) {
-            true => power.check_identity(found),
-            false => power.check_exact_identity(found),
-        }
     }
 }

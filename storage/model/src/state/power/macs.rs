@@ -4,21 +4,16 @@ use uuid::Uuid;
 
 use crate::command::{PutMode, Rejection};
 use crate::state::table::{Context, State};
-use crate::{DiscoveryReport, Feature, Mac, Machine, Mark, Object, Power, PowerAction};
+use crate::{DiscoveryReport, Mac, Machine, Mark, Object, Power, PowerAction};
 
 impl State {
-    /// Whether a machine may be stored without a MAC.
-    pub fn may_lack_macs(&self, machine: &Machine) -> bool {
-        self.supports(Feature::MachinesWithoutMacs) && machine.has_real_bmc()
-    }
-
     /// The machine without a MAC that has the serial of a report, if the report has nothing of any other machine.
     pub fn awaited_machine(&self, sighting: &DiscoveryReport) -> Option<&Machine> {
         let like = self
             .likeness(sighting)
             .filter(|like| !like.is_former && !like.is_tie)?;
         let machine = self.get::<Machine>(&like.machine)?;
-        let serial = self.mark_of_serial(&sighting.hardware.serial)?;
+        let serial = Mark::of_real_serial(&sighting.hardware.serial)?;
         (machine.macs.is_empty() && like.marks == [serial]).then_some(machine)
     }
 
@@ -28,7 +23,7 @@ impl State {
         let changes_volumes = order.is_some_and(|order| order.action == PowerAction::Raid);
         let wanted =
             Mark::of_label(machine).filter(|_| machine.macs.is_empty() || changes_volumes)?;
-        (self.mark_of_serial(serial)? != wanted).then(|| {
+        (Mark::of_real_serial(serial)? != wanted).then(|| {
             format!("its BMC says the serial {serial}, and its label `serial` says another; correct the label or `bmc.address`")
         })
     }

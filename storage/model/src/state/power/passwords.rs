@@ -8,8 +8,8 @@ use crate::command::Rejection;
 use crate::rules::invalid;
 use crate::state::table::{Context, State};
 use crate::{
-    Bmc, DeletedMachine, Feature, KeptPassword, LoginOutcome, Machine, Power, RefusedLogins,
-    Sealed, Sha256, Timestamp,
+    Bmc, DeletedMachine, KeptPassword, LoginOutcome, Machine, Power, RefusedLogins, Sealed, Sha256,
+    Timestamp,
 };
 
 /// The most passwords of one machine. Up to four are for its present BMC, the others for earlier addresses or certificates.
@@ -74,7 +74,7 @@ impl State {
         if before.as_ref().map(KeptPassword::id) == after.as_ref().map(KeptPassword::id) {
             return;
         }
-        let Some(mut power) = self.power_with_passwords(new.uuid) else {
+        let Some(mut power) = self.power(new.uuid).cloned() else {
             return;
         };
         let Some(after) = after else {
@@ -96,15 +96,10 @@ impl State {
         let given = self
             .machine_with_uuid(machine)
             .and_then(|machine| KeptPassword::given(machine, false, context.at));
-        if let Some((mut power, given)) = self.power_with_passwords(machine).zip(given) {
+        if let Some((mut power, given)) = self.power(machine).cloned().zip(given) {
             power.try_first(given);
             self.write_power(context, power);
         }
-    }
-
-    fn power_with_passwords(&self, machine: Uuid) -> Option<Power> {
-        let power = self.power(machine).cloned();
-        power.filter(|_| self.supports(Feature::KeptBmcPasswords))
     }
 
     /// A deleted machine is back. With another name or other labels, other users may read its passwords, so it gets none.

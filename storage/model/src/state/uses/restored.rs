@@ -3,10 +3,9 @@
 
 use std::fmt;
 
-use crate::command::Refounding;
 use crate::listing::some_of;
 use crate::state::table::{Context, State};
-use crate::{DiscoveryRule, Feature, Install, JobPhase, PoolPhase, Pooled, Revision, Run};
+use crate::{DiscoveryRule, Install, JobPhase, PoolPhase, Pooled, Run};
 
 /// How many machines of a claim a message names.
 const NAMED_MAX: usize = 10;
@@ -72,64 +71,17 @@ impl State {
                     .clone_into(&mut pooled.why);
             }
             pooled.stop_deferred_release();
-            pooled.needs_confirmation = pooled.is_held() && self.supports(Feature::GuardedClaims);
-            pooled.is_restored = self.supports(Feature::MachineUses);
+            pooled.needs_confirmation = pooled.is_held();
+            pooled.is_restored = true;
             self.write_pooled(context, pooled);
         }
         self.doubt_unerased();
     }
 
-    /// Stores the marks for which the former schema had no room.
-    pub(in crate::state) fn mark_restored_pools(&mut self, context: Context<'_>) {
-        let restored = self
-            .all_pooled()
-            .filter(|pooled| self.predates_restore(pooled));
-        for pooled in Vec::from_iter(restored.cloned()) {
-            self.write_pooled(
-                context,
-                Pooled {
-                    is_restored: true,
-                    ..pooled
-                },
-            );
-        }
-    }
-
-    /// Lets the holders wait if a cluster that was restored with an older schema is finalized before it is resumed.
-    pub(in crate::state) fn doubt_restored_claims(&mut self, context: Context<'_>) {
-        let restored = self
-            .all_pooled()
-            .filter(|pooled| self.is_paused() && pooled.is_held() && pooled.is_restored);
-        for pooled in Vec::from_iter(restored.cloned()) {
-            self.write_pooled(
-                context,
-                Pooled {
-                    needs_confirmation: true,
-                    ..pooled
-                },
-            );
-        }
-    }
-
-    /// Recognises an unmarked row from before a restore. The id of a node is the revision at which it joined, and all
-    /// nodes of a restored cluster have joined after the entries that the restore skipped.
-    fn predates_restore(&self, pooled: &Pooled) -> bool {
-        let first_join = self
-            .members()
-            .map(|member| Revision(member.id.0).log_index())
-            .min();
-        let after_gap = pooled
-            .revision
-            .log_index()
-            .saturating_add(Refounding::SKIPPED_ENTRIES);
-        first_join.is_some_and(|joined| joined >= after_gap)
-    }
-
     /// Whether the old cluster may have given a machine to somebody else.
     pub fn is_restored(&self, pooled: &Pooled) -> bool {
         let is_withdrawn_by_restore = pooled.phase == PoolPhase::Free && pooled.is_withdrawn;
-        let is_unmarked = !self.supports(Feature::MachineUses) && self.predates_restore(pooled);
-        pooled.is_restored || is_withdrawn_by_restore || is_unmarked
+        pooled.is_restored || is_withdrawn_by_restore
     }
 
     /// Whether a machine has a step left in its job that destroys data.

@@ -13,8 +13,8 @@ use crate::journal::Act;
 use crate::state::Plan;
 use crate::state::table::{Context, State};
 use crate::{
-    Actor, BmcChange, Command, Feature, LOCAL, Machine, Object, ObjectKind, PoolPhase, PowerAction,
-    Run, Task, Work,
+    Actor, BmcChange, Command, LOCAL, Machine, Object, ObjectKind, PoolPhase, PowerAction, Run,
+    Task, Work,
 };
 
 /// What a command does to a machine, the worst first.
@@ -241,7 +241,7 @@ impl State {
     /// An old file may mark a machine with the purpose that it had for a former holder. The mark erases nothing, so the
     /// write is not refused.
     fn risk_of_new_purpose(&self, known: &Machine, new: &Machine, by: &Actor) -> Option<Risk> {
-        if !self.supports(Feature::GuardedClaims) || !self.gains_purpose(known, new) {
+        if !self.gains_purpose(known, new) {
             return None;
         }
         let risk = self.risk(known, Harm::AddPurpose, by, |_| true)?;

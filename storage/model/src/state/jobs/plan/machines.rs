@@ -12,7 +12,7 @@ use crate::rules::check_name;
 use crate::state::budgets::row_cost;
 use crate::state::jobs::variables::Variables;
 use crate::state::{PAUSED, State};
-use crate::{Block, Feature, Hardware, Job, Machine, On, Run, RunPhase, Task, Work};
+use crate::{Block, Hardware, Job, Machine, On, Run, RunPhase, Task, Work};
 
 /// The most machines that one `delegate_to` may fit. Each step looks at all of them.
 const DELEGATES_MAX: usize = 256;
@@ -64,7 +64,7 @@ pub(super) fn add(
         let (run, found) = casting.cast(member, choosers);
         cost = cost.saturating_add(row_cost(&run));
         // The job is refused, and its plan must not take that memory either.
-        if state.supports(Feature::Budgets) && cost > Job::COST_MAX {
+        if cost > Job::COST_MAX {
             let bare = new_run(&casting.plan.job, member.0);
             casting.plan.runs.push(bare);
             continue;
@@ -97,9 +97,7 @@ impl StepAssignment<'_, '_> {
             run.disks = self.state.disks_to_erase(job, member);
         }
         obstacles(self.state, self.plan, &run, machine, &mut found);
-        if self.state.supports(Feature::JobSlots) {
-            self.spare_unfit(&mut run, &mut found);
-        }
+        self.spare_unfit(&mut run, &mut found);
         (run, found)
     }
 
@@ -124,14 +122,6 @@ impl StepAssignment<'_, '_> {
             });
             if !fits {
                 steps.retain(|it| !chooser.steps.contains(it));
-            }
-        }
-        if !self.state.supports(Feature::JobSlots) {
-            // The first machine by name was chosen at the order.
-            for (number, block) in job.blocks.iter().enumerate() {
-                if block.one && steps.contains(&block.from) && !self.manned.insert(number) {
-                    steps.retain(|it| !block.contains(*it));
-                }
             }
         }
         steps
@@ -177,7 +167,7 @@ impl StepAssignment<'_, '_> {
                 None => {}
             }
             for selector in task.groups.values() {
-                let read = |filled: String| Selector::of_workflow(&filled, job.selector_syntax());
+                let read = |filled: String| Selector::of_workflow(&filled);
                 if let Err(why) = fill_in(selector).and_then(read) {
                     note("groups", why);
                 }
@@ -217,7 +207,7 @@ impl StepAssignment<'_, '_> {
                 "a job can have at most {SEARCHES_MAX} different ones; order it for fewer machines"
             ));
         }
-        let selector = Selector::of_workflow(text, self.state.selector_syntax())?;
+        let selector = Selector::of_workflow(text)?;
         let fitting = self.state.all::<Machine>().filter(|it| selector.fits(it));
         let machines = Vec::from_iter(fitting.map(|it| it.uuid).take(DELEGATES_MAX + 1));
         match machines.len() {
@@ -257,16 +247,8 @@ impl StepAssignment<'_, '_> {
                 }
             }
         }
-        if !self.state.supports(Feature::JobSlots) {
-            plan.job.blocks.clear();
-        }
         if plan.obstacles.is_empty() && plan.runs.iter().all(|it| it.groups.is_empty()) {
-            let advice = match self.state.supports(Feature::JobSlots) {
-                true => {
-                    "check the machines, `when` and `on`; `on` takes labels, so for a name write `when: machine.name == \"NAME\"`"
-                }
-                false => "check the machines, and the labels in `on`",
-            };
+            let advice = "check the machines, `when` and `on`; `on` takes labels, so for a name write `when: machine.name == \"NAME\"`";
             plan.refuse(format!("no machine has a step to do; {advice}"));
         }
     }
@@ -277,8 +259,7 @@ fn fits(on: &On, variables: &Variables<'_>) -> Result<bool, String> {
     let labels = match on {
         On::Labels(labels) => labels,
         On::Selector(text) => {
-            let syntax = variables.state.selector_syntax();
-            return Ok(Selector::of_workflow(&variables.fill_in(text)?, syntax)?.fits(machine));
+            return Ok(Selector::of_workflow(&variables.fill_in(text)?)?.fits(machine));
         }
     };
     for (name, written) in labels {
@@ -286,8 +267,7 @@ fn fits(on: &On, variables: &Variables<'_>) -> Result<bool, String> {
             return Ok(false);
         };
         let has_placeholder = written.starts_with('$') || written.contains("{{");
-        let is_filled = has_placeholder && variables.state.supports(Feature::JobSlots);
-        if own != written && !(is_filled && *own == variables.fill_in(written)?) {
+        if own != written && !(has_placeholder && *own == variables.fill_in(written)?) {
             return Ok(false);
         }
     }

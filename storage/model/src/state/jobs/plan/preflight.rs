@@ -188,10 +188,7 @@ fn of_tasks(state: &State, job: &Job, run: &Run, machine: &Machine, found: &mut 
     let (mut kept, mut has_bmc) = (BTreeSet::new(), machine.bmc.is_some());
     for (number, step) in job.steps_of(run) {
         if job.needs_power(number) && !has_bmc {
-            let why = format!(
-                "it has no {}; run `muster machines bmc set MACHINE`",
-                state.bmc_word()
-            );
+            let why = "it has no BMC; run `muster machines bmc set MACHINE`".to_owned();
             found.add_to(number, why);
         }
         if let Some(why) = job

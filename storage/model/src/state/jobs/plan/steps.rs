@@ -10,8 +10,8 @@ use super::{BOOT_SECS, ERASE_DISKS, Plan};
 use crate::command::{JobOrder, Rejection};
 use crate::state::State;
 use crate::{
-    AtOnce, Block, Bootenv, DelegateTo, Feature, FirmwareUpdate, Job, JobStep, Kind, LOCAL, On,
-    Task, Work, Workflow, WorkflowStep, cost,
+    AtOnce, Block, Bootenv, DelegateTo, FirmwareUpdate, Job, JobStep, Kind, LOCAL, On, Task, Work,
+    Workflow, WorkflowStep, cost,
 };
 
 /// How deep workflows may be nested.
@@ -187,7 +187,7 @@ impl<'a> Layout<'a, '_> {
     fn scope_of(&mut self, step: &'a WorkflowStep, outer: &Scope<'a>) -> Scope<'a> {
         let params = self.params_of(step, &outer.params);
         let limit = step.at_once.as_ref().and_then(|it| self.limit(it, &params));
-        let is_place = step.at_once.is_some() && self.state.supports(Feature::JobSlots);
+        let is_place = step.at_once.is_some();
         Scope {
             one: outer.one || step.one && !outer.is_in_place,
             at_once: limit.into_iter().chain(outer.at_once).min(),
@@ -403,7 +403,7 @@ impl<'a> Layout<'a, '_> {
             let until = job.steps.partition_point(|it| it.group <= number);
             let disrupts = (from..until).any(|step| job.disrupts(step));
             let said = group.at_once.into_iter().chain(ordered).min();
-            let limit = match group.one && self.state.supports(Feature::JobSlots) {
+            let limit = match group.one {
                 true => 1,
                 false => said.unwrap_or(if disrupts { 1 } else { u32::MAX }),
             };

@@ -8,13 +8,12 @@ use uuid::Uuid;
 use crate::state::row::{Row, RowKey};
 use crate::state::table::State;
 use crate::{
-    DiskContents, DiskState, Environment, Feature, Install, InstallPhase, Job, Lifecycle, Pooled,
-    Run, Step, StepOutcome,
+    DiskContents, DiskState, Environment, InstallPhase, Job, Lifecycle, Run, Step, StepOutcome,
 };
 
 impl State {
     /// Moves each OS to the disks that the params and the inventory give, and tells the open jobs which of their tasks erase.
-    pub(in crate::state) fn name_disks(&mut self) {
+    pub(super) fn name_disks(&mut self) {
         for machine in Vec::from_iter(self.lifecycles.present.keys().copied()) {
             let mut lifecycle = self.lifecycle(machine).into_owned();
             self.name_os_disks(&mut lifecycle);
@@ -62,34 +61,8 @@ impl State {
         lifecycle.finish_install(Some(&targets), None, &os);
     }
 
-    /// An installer has started, or has reported.
-    pub(super) fn note_install_by_schema_8(&mut self, install: &Install, contents: DiskContents) {
-        self.set_disk(
-            install.machine,
-            DiskState::new(contents, Some(&install.bootenv), self.time()),
-        );
-    }
-
-    /// The script of a step has started, or has succeeded.
-    pub(super) fn note_script_by_schema_8(&mut self, job: &Job, run: &Run, contents: DiskContents) {
-        if !self.supports(Feature::DiskStates) && self.erases_os_by_schema_8(job, run, run.step) {
-            self.set_disk(run.machine, DiskState::new(contents, None, self.time()));
-        }
-    }
-
-    /// A release has succeeded. Its workflow may have erased the disk by a task that does not say so.
-    pub(in crate::state) fn note_release_by_schema_8(&mut self, pooled: &Pooled) {
-        // The start of the release has deleted the holder's install.
-        if !self.supports(Feature::DiskStates)
-            && self.install(pooled.machine).is_none()
-            && self.lifecycle(pooled.machine).disk.bootenv.is_some()
-        {
-            self.set_disk(pooled.machine, DiskState::default());
-        }
-    }
-
     /// Whether a step is known to erase the OS disk. A task that `destroys` may also format only a data disk.
-    pub(super) fn erases_os_by_schema_8(&self, job: &Job, run: &Run, step: usize) -> bool {
+    fn erases_os_by_schema_8(&self, job: &Job, run: &Run, step: usize) -> bool {
         let Some(task) = job
             .task(step)
             .filter(|task| task.destroys && !run.delegates.contains_key(&step))
@@ -111,9 +84,6 @@ impl State {
     }
 
     fn set_disk(&mut self, machine: Uuid, mut disk: DiskState) {
-        if !self.supports(Feature::Lifecycle) {
-            return;
-        }
         let known = self.lifecycle(machine).into_owned();
         if disk.contents == DiskContents::PartlyWritten {
             disk.former_os = known.disk.last_os().map(str::to_owned);
@@ -127,7 +97,7 @@ impl State {
     }
 
     /// Stores what the installs and the jobs of an older schema tell.
-    pub(in crate::state) fn derive_disks(&mut self) {
+    pub(super) fn derive_disks(&mut self) {
         let installed = self
             .installs
             .keys()
@@ -155,7 +125,7 @@ impl State {
     }
 
     /// What the last install has left. If that has not started, the timeline may still have the one before.
-    pub(super) fn disk_from_installs(&self, machine: Uuid) -> Option<DiskState> {
+    fn disk_from_installs(&self, machine: Uuid) -> Option<DiskState> {
         let install = self.install(machine)?;
         let contents = match install.phase {
             InstallPhase::Installed | InstallPhase::Unconfirmed => DiskContents::Os,
