@@ -4,10 +4,11 @@
 # Then boots a machine, disturbs the restarts of a node and removes it. Last, installs another cluster with the playbook.
 # Needs root, debootstrap, systemd-nspawn, the cgroups of systemd, Ansible and QEMU.
 #
-#   test-package.sh OLD NEW             the binaries of both versions
-#   test-package.sh --alone NEW AGENT   only this version: installs two rooms and a witness, and removes a node
-#   test-package.sh --rpm NEW AGENT     installs, upgrades and removes the RPM, with Debian's `rpm`
-#   test-package.sh --published DIR     installs the .deb among the files of a release, and boots a machine
+#   test-package.sh OLD NEW                 the binaries of both versions
+#   test-package.sh --unfinalized OLD NEW   a cluster of the old version must be finalized before its upgrade
+#   test-package.sh --alone NEW AGENT       only this version: installs two rooms and a witness, and removes a node
+#   test-package.sh --rpm NEW AGENT         installs, upgrades and removes the RPM, with Debian's `rpm`
+#   test-package.sh --published DIR         installs the .deb among the files of a release, and boots a machine
 #
 # Everything is in namespaces that end with this script.
 set -euo pipefail
@@ -23,13 +24,24 @@ prepare() {
 # isolated ARGUMENT…: runs this script again, in namespaces of its own.
 isolated() { unshare --mount --net --pid --fork --kill-child --mount-proc "${BASH_SOURCE[0]}" "$@"; }
 
-outside() {
-    prepare
-    "$here/boot-payload.sh"
+# build_both OLD NEW: makes a package of each binary.
+build_both() {
     old=$(version "$1") new=$(version "$2")
     "$here/../../deploy/deb/build.sh" "$1" "$work/old" --fast --deb-version "$old-1" >/dev/null
     "$here/../../deploy/deb/build.sh" "$2" "$work/new" --fast --deb-version "$new-1" >/dev/null
+}
+
+outside() {
+    prepare
+    "$here/boot-payload.sh"
+    build_both "$1" "$2"
     isolated --inside "$work" "$old" "$new"
+}
+
+outside_unfinalized() {
+    prepare
+    build_both "$1" "$2"
+    isolated --inside-unfinalized "$work" "$old" "$new"
 }
 
 outside_alone() {
@@ -401,11 +413,60 @@ upgrade() {
     say "what installs machines is there, and says what it needs"
 }
 
-# playbook NAME [FLAG]: runs a playbook as the package has it, in the directory of that package.
+# inside_unfinalized: the old version runs on the data of the version before it, and two more nodes join.
+inside_unfinalized() {
+    local before
+    make_network
+    start_nodes old 1 2 3
+    inventory 1 2 3
+    cp "$work/new"/*.deb "$work/node1/root/root/new.deb"
+    on node1 'apt-get install ./muster_*.deb' >"$work/said" 2>&1 </dev/null || fail "installing the old package"
+    on node1 'tar -xz -C /var/lib/muster --strip-components 1 data && chown -R muster: /var/lib/muster
+        echo MUSTER_ADVERTISE=192.0.2.11 >>/etc/muster/muster.env && systemctl enable --now muster' \
+        <"$here/../../node/tests/program/offered/0.7.0/stored.tar.gz" >"$work/said" 2>&1 || fail "starting on old data"
+    until_so "the start on old data" ready node1
+    dpkg-deb --control "$work/new"/*.deb "$work/node1/root/root/control"
+    on node1 'control/preinst upgrade' >"$work/said" 2>&1 || fail "the only member of a cluster is refused"
+    follow node2 2
+    follow node3 2
+    until_so "a cluster of three voters" eval "[ \$(voters node1) = 3 ]"
+
+    until_so "a node's turn" on node1 'muster cluster upgrade check'
+    before=$(pid node1)
+    ! playbook upgrade || fail "the playbook upgrades a cluster that is not finalized"
+    must_finalize "the playbook"
+    equal "the process after the playbook's refusal" "$(pid node1)" "$before"
+    ! take node1 || fail "the package upgrades a cluster that is not finalized"
+    [ "$(pid node1)" != "$before" ] || fail "the old prerm has not stopped the node"
+    must_finalize "the package"
+    on node1 'test ! -e /run/muster-upgrade' || fail "a note is left"
+    say "the playbook and the package refuse a cluster that is not finalized, and it goes on serving"
+
+    until_so "the end of the last upgrade" on node1 'muster cluster finalize'
+    until_so "a node's turn" on node1 "muster cluster upgrade check --to $new"
+    take node1 || fail "the upgrade after finalize"
+    equal "the version" "$(on node1 'muster --version')" "muster $new"
+    ready node1 || fail "the upgraded node is not ready"
+    say "after finalize, the package upgrades the node"
+}
+
+# must_finalize WHO: checks that a refusal has named the command, and that the old version serves undrained on all nodes.
+must_finalize() {
+    local status
+    grep -q 'muster cluster finalize' "$work/said" || fail "$1 does not name the command"
+    equal "the package after $1 has refused" "$(on node1 "dpkg-query -W -f '\${Version} \${Status}' muster")" \
+        "$old-1 install ok installed"
+    status=$(on node1 'muster cluster status -o json') || fail "node1 does not serve after $1 has refused"
+    equal "the old nodes after $1 has refused" "$(grep -c "\"version\": \"$old\"" <<<"$status")" 3
+    equal "the undrained nodes after $1 has refused" "$(grep -c '"draining": false' <<<"$status")" 3
+}
+
+# playbook NAME [FLAG]: runs a playbook as the new package has it, in the directory of that package.
 playbook() (
     cd "$work/new"
+    [ -d files ] || dpkg-deb --extract ./*.deb files
     HOME=$work ANSIBLE_HOST_KEY_CHECKING=false ANSIBLE_PRIVATE_KEY_FILE=$work/node1/root/root/.ssh/id_ed25519 \
-        ansible-playbook --inventory "$work/hosts" "$work/node1/root/usr/share/muster/ansible/$1.yml" --user root \
+        ansible-playbook --inventory "$work/hosts" "files/usr/share/muster/ansible/$1.yml" --user root \
         "${@:2}" --extra-vars "version=v$new package=$(echo ./*.deb)" >"$work/said" 2>&1 </dev/null
 )
 
@@ -551,10 +612,12 @@ purge() {
 
 case $1 in
     --inside) work=$2 old=$3 new=$4; inside ;;
+    --inside-unfinalized) work=$2 old=$3 new=$4; inside_unfinalized ;;
     --inside-alone) work=$2; inside_alone ;;
     --inside-rpm) work=$2; inside_rpm ;;
     --inside-published) work=$2; inside_published ;;
     --published) outside_published "$2" ;;
+    --unfinalized) outside_unfinalized "$2" "$3" ;;
     --rpm) outside_rpm "$2" "$3" ;;
     --alone) outside_alone "$2" "$3" ;;
     *) outside "$1" "$2" ;;

@@ -1,6 +1,6 @@
 # Installs a cluster on the hosts of the group `muster`, from the .deb or the RPM:
 #
-#   ansible-playbook -i hosts.ini install.yml -e package=./muster_0.8.0-1_amd64.deb
+#   ansible-playbook -i hosts.ini install.yml -e package=./muster_0.9.0-1_amd64.deb
 #
 # Each node gets the name of its host in the inventory. A host with several addresses needs `muster_advertise`.
 # `muster_room` names its room. `muster_witness=true` makes it a witness, which must not be the first host.

@@ -1,6 +1,6 @@
 # Upgrades a cluster, one node at a time, the leader last:
 #
-#   ansible-playbook -i hosts.ini upgrade.yml -e version=0.8.0 -e package=./muster_0.8.0-1_amd64.deb
+#   ansible-playbook -i hosts.ini upgrade.yml -e version=0.9.0 -e package=./muster_0.9.0-1_amd64.deb
 #
 # With --check it shows the order, and checks that the package exists and that a node may be taken down now.
 #
@@ -17,20 +17,27 @@
   tasks:
     - name: Read the arguments
       ansible.builtin.set_fact:
-        # Nodes of 0.5.0 do not understand a leading `v`.
-        target_version: "{{ version | string | regex_replace('^[vV]', '') }}"
         # Ansible looks for a relative path beside the playbook. People mean their working directory.
         package_file: "{{ package | realpath if package | realpath is file else package }}"
 
     - name: Look at the upgrade
       ansible.builtin.command:
-        argv: [muster, cluster, upgrade, status, --to, "{{ target_version }}", -o, json]
+        argv: [muster, cluster, upgrade, status, --to, "{{ version | string }}", -o, json]
       run_once: true
       changed_when: false
       check_mode: false
       register: upgrade
 
-    # Warnings about workflows come without a version too. They matter only before `finalize`.
+    # The package would refuse too, but only after the drain. Packages before 0.9.0 run every older schema.
+    - name: Stop if the last upgrade is not finalized
+      ansible.builtin.script:
+        cmd: "{{ (playbook_dir ~ '/../deb/preinst') | quote }} upgrade"
+      when: (upgrade.stdout | from_json).to is not match('0[.][0-8][.]')
+      run_once: true
+      changed_when: false
+      check_mode: false
+
+    # Nodes of 0.8.0 also warn about workflows, with or without a version. That does not stop an upgrade.
     - name: Read the warnings that are not about this version
       ansible.builtin.command:
         argv: [muster, cluster, upgrade, status, -o, json]
@@ -67,7 +74,7 @@
   tasks:
     - name: Wait until a node may be taken down
       ansible.builtin.command:
-        argv: [muster, cluster, upgrade, check, --to, "{{ target_version }}"]
+        argv: [muster, cluster, upgrade, check, --to, "{{ version | string }}"]
       changed_when: false
       check_mode: false
       register: check
@@ -106,7 +113,7 @@
 
     - name: Wait until it is back, and nothing is amiss
       ansible.builtin.command:
-        argv: [muster, cluster, upgrade, check, --to, "{{ target_version }}"]
+        argv: [muster, cluster, upgrade, check, --to, "{{ version | string }}"]
       changed_when: false
       when: not ansible_check_mode
       register: back

@@ -4,6 +4,7 @@
 #   build.sh DEB DIR   writes muster-VERSION-RELEASE.ARCHITECTURE.rpm to DIR and prints its path
 #
 # RPM_RELEASE and RPM_PAYLOAD set the release and the compression.
+# shellcheck disable=SC2016 # The prologues are code for the scriptlets.
 set -euo pipefail
 here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 deb=$1
@@ -19,18 +20,19 @@ mv "$share/zsh/vendor-completions" "$share/zsh/site-functions"
 rm "$share/doc/muster/copyright"
 install -D -m 644 -t "$share/licenses/muster" "$here/../../LICENSE"
 
-# scriptlet NAME DEBIAN_SCRIPT PROLOGUE: rpm tells a script how many versions will be installed. The prologue turns that
+# scriptlet NAME PROLOGUE DEBIAN_SCRIPT…: rpm tells a script how many versions will be installed. The prologue turns that
 # number into the arguments that dpkg would give.
 scriptlet() {
-    { echo "$3"; tail -n +2 "$here/../deb/$2"; } | sed 's/%/%%/g' >"$work/scripts/$1"
+    { echo "$2"; (cd "$here/../deb" && tail --quiet -n +2 "${@:3}"); } | sed 's/%/%%/g' >"$work/scripts/$1"
 }
 
 mkdir "$work/scripts"
-# On an upgrade, rpm runs the old version's %preun last. So the node is drained in the new version's %pre.
-scriptlet pre prerm '[ "$1" -gt 1 ] || exit 0; set -- upgrade'
-scriptlet post postinst 'if [ "$1" -gt 1 ]; then set -- configure earlier; else set -- configure ""; fi'
-scriptlet preun prerm '[ "$1" -eq 0 ] || exit 0; set -- remove'
-scriptlet postun postrm '[ "$1" -eq 0 ] || exit 0; set -- remove'
+# On an upgrade, rpm runs the old version's %preun last. So the node is drained in the new version's %pre. The schema is
+# checked before that, because rpm runs nothing after a refusal that could start the node again.
+scriptlet pre '[ "$1" -gt 1 ] || exit 0; set -- upgrade' preinst prerm
+scriptlet post 'if [ "$1" -gt 1 ]; then set -- configure earlier; else set -- configure ""; fi' postinst
+scriptlet preun '[ "$1" -eq 0 ] || exit 0; set -- remove' prerm
+scriptlet postun '[ "$1" -eq 0 ] || exit 0; set -- remove' postrm
 
 rpmbuild --quiet -bb "$here/muster.spec" --define "_topdir $work/top" --define "_dbpath $work/db" \
     --define "muster_version ${version%-*}" --define "muster_release ${RPM_RELEASE:-${version##*-}}" \

@@ -6,6 +6,7 @@ Summary: Highly available provisioning of bare-metal machines
 License: Apache-2.0
 # gnupg2 has gpgv, which checks the signatures of mirrors.
 Requires: gnupg2
+Requires(pre): coreutils, sed
 Requires(post): systemd, coreutils, sed
 Requires(preun): systemd
 Recommends: ipxe-bootimgs-x86
