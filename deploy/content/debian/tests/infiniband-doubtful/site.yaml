@@ -1,4 +1,4 @@
-# Muster 0.6.0 accepted all of this, so it gets only warnings.
+# Only their names mark these ports, so they get only warnings.
 kind: machine
 name: m1
 macs: ["52:54:00:00:00:01"]

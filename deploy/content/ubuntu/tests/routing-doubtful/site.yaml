@@ -1,4 +1,4 @@
-# Muster 0.6.0 accepted these ethernets, so they get only warnings. The VLAN has an error, which keeps the checkers from
+# Netplan gets these ethernets as they are, so they get only warnings. The VLAN has an error, which keeps the checkers from
 # giving the invalid values to netplan.
 kind: machine
 name: m1
