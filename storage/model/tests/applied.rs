@@ -2,10 +2,10 @@
 
 use muster_model::command::PutMode;
 use muster_model::{AppliedField, AppliedFields, Object, ObjectKind};
-use muster_model::{Command, Effect, Rejection, Revision, State, schema};
+use muster_model::{Command, Rejection, Revision, State};
 use serde_json::{Value, json};
 
-use crate::site::{Site, member};
+use crate::site::Site;
 
 fn object(value: Value) -> Object {
     serde_json::from_value(value).expect("an object")
@@ -52,7 +52,7 @@ fn fields(site: &Site) -> Option<AppliedFields> {
 
 #[test]
 fn what_was_applied_is_remembered_as_long_as_the_object_is_there() {
-    let mut site = Site::founded(member(1, schema::CURRENT), 1000);
+    let mut site = Site::new();
     site.run(apply(machine("local"), Revision(0), 1));
     let first = revision(&site);
     let remembered = fields(&site);
@@ -82,7 +82,7 @@ fn what_was_applied_is_remembered_as_long_as_the_object_is_there() {
 
 #[test]
 fn the_names_in_a_value_are_forgotten_when_its_param_becomes_a_secret() {
-    let mut site = Site::founded(member(1, schema::CURRENT), 1000);
+    let mut site = Site::new();
     let params = |names: Value| serde_json::from_value(json!({"params": names})).expect("fields");
     site.run(Command::Apply {
         object: machine("local"),
@@ -104,7 +104,7 @@ fn the_names_in_a_value_are_forgotten_when_its_param_becomes_a_secret() {
 
 #[test]
 fn an_apply_ends_no_install_that_was_ordered_a_moment_ago() {
-    let mut site = Site::founded(member(1, schema::CURRENT), 1000);
+    let mut site = Site::new();
     site.run(put(object(
         json!({"bootenv": {"name": "debian", "installs": true}}),
     )));
@@ -124,35 +124,26 @@ fn an_apply_ends_no_install_that_was_ordered_a_moment_ago() {
 }
 
 #[test]
-fn from_schema_3_on_a_machine_stays_while_an_address_is_reserved_for_it() {
-    for schema in [2, 3] {
-        let mut site = Site::founded(member(1, schema), 1000);
-        site.run(put(machine("local")));
-        let uuid = site.state.machine("m1").expect("it is there").uuid;
-        let addresses = ["10.77.0.50", "10.77.0.51"];
-        for address in addresses {
-            let reservation = json!({"reservation": {"address": address, "machine": uuid}});
-            site.run(put(object(reservation)));
-        }
-        let deleted = site.try_run(delete(ObjectKind::Machine, "m1"));
-        if schema < 3 {
-            assert_eq!(deleted, Ok(Effect::Done));
-            let left = site.state.object(ObjectKind::Reservation, "10.77.0.50");
-            let problems = site.state.problems(&left.expect("left").object).join(" ");
-            assert!(problems.contains("does not exist"), "{problems}");
-            continue;
-        }
-        let Err(Rejection::InUse { by, .. }) = deleted else {
-            panic!("{deleted:?}");
-        };
-        for address in addresses {
-            let command = format!("`muster reservations delete {address}`");
-            assert!(by.contains(&command), "{by}");
-        }
-        let mut all = addresses
-            .map(|address| delete(ObjectKind::Reservation, address))
-            .to_vec();
-        all.push(delete(ObjectKind::Machine, "m1"));
-        site.run(Command::Many(all));
+fn a_machine_stays_while_an_address_is_reserved_for_it() {
+    let mut site = Site::new();
+    site.run(put(machine("local")));
+    let uuid = site.state.machine("m1").expect("it is there").uuid;
+    let addresses = ["10.77.0.50", "10.77.0.51"];
+    for address in addresses {
+        let reservation = json!({"reservation": {"address": address, "machine": uuid}});
+        site.run(put(object(reservation)));
     }
+    let deleted = site.try_run(delete(ObjectKind::Machine, "m1"));
+    let Err(Rejection::InUse { by, .. }) = deleted else {
+        panic!("{deleted:?}");
+    };
+    for address in addresses {
+        let command = format!("`muster reservations delete {address}`");
+        assert!(by.contains(&command), "{by}");
+    }
+    let mut all = addresses
+        .map(|address| delete(ObjectKind::Reservation, address))
+        .to_vec();
+    all.push(delete(ObjectKind::Machine, "m1"));
+    site.run(Command::Many(all));
 }

@@ -1,4 +1,4 @@
-//! Since schema 8, DHCP knows the bonds and the static addresses of machines.
+//! DHCP knows the bonds and the static addresses of machines.
 
 use muster_model::state::Grant;
 use muster_model::{Machine, Object, Reservation, State};
@@ -6,7 +6,6 @@ use serde_json::{Value, json};
 use uuid::Uuid;
 
 use crate::lease_world::{COMMITTED, MARGIN, World, client, foreign, ip, mac_of, owner, taken};
-use crate::schema_5::world;
 
 const M1: Uuid = Uuid::from_u128(1);
 
@@ -54,22 +53,20 @@ fn reload(world: &mut World) {
 
 #[test]
 fn a_bond_gets_the_reserved_address_that_its_other_port_has_booted_with() {
-    for (schema, is_shared) in [(7, false), (8, true)] {
-        let mut world = world(schema);
-        put_machine(&mut world, 1, &[1, 2, 3], bond(1, 2));
-        reserve_for_m1(&mut world);
-        world.bind(&client(2), ip(50)).unwrap();
-        reload(&mut world);
-        assert_eq!(world.bind(&client(1), ip(50)).is_ok(), is_shared);
-        assert_eq!(world.bind(&client(3), ip(50)), taken(ip(50)));
-        assert_eq!(world.offer(&client(3)).unwrap().1, Grant::Pool);
-        world.bind(&client(2), ip(50)).unwrap();
-    }
+    let mut world = World::founded();
+    put_machine(&mut world, 1, &[1, 2, 3], bond(1, 2));
+    reserve_for_m1(&mut world);
+    world.bind(&client(2), ip(50)).unwrap();
+    reload(&mut world);
+    world.bind(&client(1), ip(50)).unwrap();
+    assert_eq!(world.bind(&client(3), ip(50)), taken(ip(50)));
+    assert_eq!(world.offer(&client(3)).unwrap().1, Grant::Pool);
+    world.bind(&client(2), ip(50)).unwrap();
 }
 
 #[test]
 fn the_members_of_a_bond_share_a_pool_lease_and_a_reservation_by_mac() {
-    let mut world = world(8);
+    let mut world = World::founded();
     put_machine(&mut world, 1, &[1, 2], bond(1, 2));
     world.bind(&client(2), ip(103)).unwrap();
     assert_eq!(world.offer(&client(1)), Some((ip(103), Grant::Binding)));
@@ -91,7 +88,7 @@ fn the_members_of_a_bond_share_a_pool_lease_and_a_reservation_by_mac() {
 
 #[test]
 fn a_bond_with_the_mac_of_another_machine_does_not_get_its_address() {
-    let mut world = world(8);
+    let mut world = World::founded();
     put_machine(&mut world, 1, &[1], None);
     put_machine(&mut world, 2, &[2], bond(2, 1));
     world.reserve(ip(50), 1).result.unwrap();
@@ -103,10 +100,8 @@ fn a_bond_with_the_mac_of_another_machine_does_not_get_its_address() {
 
 #[test]
 fn a_new_nic_takes_the_reserved_address_over_unless_a_machine_has_the_old_one() {
-    for (schema, is_reused, is_taken_over) in
-        [(7, false, false), (8, true, false), (8, false, true)]
-    {
-        let mut world = world(schema);
+    for (is_reused, is_taken_over) in [(true, false), (false, true)] {
+        let mut world = World::founded();
         put_machine(&mut world, 1, &[1], None);
         reserve_for_m1(&mut world);
         world.bind(&client(1), ip(50)).unwrap();
@@ -121,7 +116,7 @@ fn a_new_nic_takes_the_reserved_address_over_unless_a_machine_has_the_old_one() 
 
 #[test]
 fn no_new_client_gets_a_static_address_and_an_old_one_keeps_it() {
-    let mut world = world(8);
+    let mut world = World::founded();
     world.bind(&client(7), ip(100)).unwrap();
     put_machine(&mut world, 1, &[1], fixed(100..109));
     for _ in 0..2 {
@@ -140,7 +135,7 @@ fn no_new_client_gets_a_static_address_and_an_old_one_keeps_it() {
 
 #[test]
 fn a_site_with_its_own_param_of_that_name_has_no_static_addresses() {
-    let mut world = world(8);
+    let mut world = World::founded();
     put_machine(&mut world, 1, &[1], fixed([100]));
     assert_eq!(world.bind(&client(8), ip(100)), foreign(ip(100)));
     let own = serde_json::from_value(json!({"name": "network"})).unwrap();
@@ -150,22 +145,14 @@ fn a_site_with_its_own_param_of_that_name_has_no_static_addresses() {
 }
 
 #[test]
-fn a_request_for_a_static_address_is_granted_below_schema_8() {
-    let mut world = world(7);
-    put_machine(&mut world, 1, &[1], fixed([100]));
-    world.bind(&client(8), ip(100)).unwrap();
-}
-
-#[test]
 fn a_bond_releases_its_address_unless_another_member_may_have_it() {
-    for (schema, members, renewals, is_released) in [
-        (8, &[1][..], 0, false),
-        (9, &[1], 0, true),
-        (9, &[2, 1], 0, false),
-        (9, &[1, 2, 1], 1, false),
-        (9, &[2, 1], 2, true),
+    for (members, renewals, is_released) in [
+        (&[1][..], 0, true),
+        (&[2, 1], 0, false),
+        (&[1, 2, 1], 1, false),
+        (&[2, 1], 2, true),
     ] {
-        let mut world = world(schema);
+        let mut world = World::founded();
         put_machine(&mut world, 1, &[1, 2], bond(1, 2));
         for member in members {
             world.bind(&client(*member), ip(103)).unwrap();
@@ -178,6 +165,6 @@ fn a_bond_releases_its_address_unless_another_member_may_have_it() {
         world.release(&client(1), ip(103)).result.unwrap();
         world.reclaim();
         let is_free = world.bind(&client(9), ip(103)).is_ok();
-        assert_eq!(is_free, is_released, "{schema} {members:?} {renewals}");
+        assert_eq!(is_free, is_released, "{members:?} {renewals}");
     }
 }

@@ -69,10 +69,10 @@ fn put(number: u128, remember: Option<Remember>, contents: &str) -> Proposal {
     }
 }
 
-/// A write that leaves no object.
+/// A write that leaves no object, and no entry in the journal.
 fn light(number: u128, remember: Remember) -> Proposal {
     Proposal {
-        command: Command::RevokeJoinTokens,
+        command: Command::Expire,
         ..put(number, Some(remember), "")
     }
 }

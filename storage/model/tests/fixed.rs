@@ -48,31 +48,29 @@ fn site() -> World {
     });
     let subnet = serde_json::from_value(subnet).unwrap();
     world.put(Object::Subnet(subnet)).result.unwrap();
-    join(&mut world, ip(106), &[]);
+    join(&mut world, ip(106), &[40]);
     world
 }
 
-/// From now on nodes tell their cards.
-fn raise(world: &mut World) {
-    world.apply(Command::RaiseSchema { to: 3 }).result.unwrap();
-    let members: Vec<Member> = world.state.members().cloned().collect();
-    for mut member in members {
-        member.macs = vec![mac_of(40)];
-        let tell = Command::UpdateMember(Box::new(member));
-        world.apply(tell).result.unwrap();
+/// Reserves an address as a site file does.
+fn apply(address: Ipv4Addr, mac: u8) -> Command {
+    Command::Apply {
+        object: Object::Reservation(Reservation {
+            mac: Some(mac_of(mac)),
+            ..owner(address)
+        }),
+        read: Default::default(),
+        digested_by: 1,
+        fields: Default::default(),
+        bootenv: None,
+        file: None,
+        set: Default::default(),
     }
 }
 
 #[test]
 fn pools_do_not_give_what_the_site_uses_itself() {
     let mut world = site();
-    // Below schema 3 the old rule holds, or nodes of an older version would differ.
-    world.bind(&client(50), ip(106)).unwrap();
-    world.apply(Command::EndLease { address: ip(106) });
-    world.reclaim();
-    world.apply(Command::EndLease { address: ip(106) });
-    assert_eq!(world.state.pool_usage("lab"), (0, 10));
-    raise(&mut world);
     assert_eq!(world.state.pool_usage("lab"), (7, 10));
     for last in 100..107 {
         assert_eq!(world.bind(&client(1), ip(last)), foreign(ip(last)));
@@ -95,7 +93,6 @@ fn pools_do_not_give_what_the_site_uses_itself() {
 #[test]
 fn what_the_site_takes_into_use_is_taken_back() {
     let mut world = World::new(10);
-    raise(&mut world);
     for number in 0..3 {
         world.bind(&client(number), ip(100 + number)).unwrap();
     }
@@ -136,7 +133,6 @@ fn what_the_site_takes_into_use_is_taken_back() {
 #[test]
 fn a_node_may_have_a_reservation_for_itself() {
     let mut world = site();
-    raise(&mut world);
     assert!(world.reserve(ip(106), 9).result.is_err());
     world.reserve(ip(106), 40).result.unwrap();
     assert_eq!(
@@ -149,7 +145,6 @@ fn a_node_may_have_a_reservation_for_itself() {
 #[test]
 fn routers_are_known_however_a_subnet_names_them() {
     let mut world = World::new(1);
-    raise(&mut world);
     let subnet = json!({
         "name": "lab", "cidr": "10.77.0.0/24", "pools": ["10.77.0.100-10.77.0.103"],
         "options": {"Router": "10.77.0.2, 10.77.0.100", "121": "10.0.0.0/8->10.77.0.101"},
@@ -175,13 +170,7 @@ fn reservations_for_what_the_site_uses_itself() {
         world.state.problems(&reservation.unwrap().object)
     };
     for (number, address) in (10..).zip(own) {
-        world.reserve(address, number).result.unwrap();
-        // It is served still.
-        assert_eq!(problems(&world, address), [] as [&str; 0]);
-    }
-    world.bind(&client(12), ip(100)).unwrap();
-    raise(&mut world);
-    for (number, address) in (10..).zip(own) {
+        world.apply(apply(address, number)).result.unwrap();
         // What was stored stays, and may be written again; it is not served.
         world.reserve(address, number).result.unwrap();
         let refused = world.reserve(address, 9).result.unwrap_err().to_string();
@@ -202,32 +191,13 @@ fn reservations_for_what_the_site_uses_itself() {
 }
 
 #[test]
-fn from_schema_8_an_apply_stores_a_reservation_that_is_not_served() {
+fn an_apply_stores_a_reservation_that_is_not_served() {
     let mut world = site();
-    raise(&mut world);
-    let apply = |address| Command::Apply {
-        object: Object::Reservation(Reservation {
-            mac: Some(mac_of(9)),
-            ..owner(address)
-        }),
-        read: Default::default(),
-        digested_by: 1,
-        fields: Default::default(),
-        bootenv: None,
-        file: None,
-        set: Default::default(),
-    };
     let of_router_and_node = [ip(100), ip(106)];
-    world.apply(Command::RaiseSchema { to: 7 }).result.unwrap();
-    for address in of_router_and_node {
-        let refused = world.apply(apply(address)).result.unwrap_err().to_string();
-        assert!(refused.contains("reserve another one"), "{refused}");
-    }
-    world.apply(Command::RaiseSchema { to: 8 }).result.unwrap();
     for address in of_router_and_node {
         let refused = world.reserve(address, 9).result.unwrap_err().to_string();
         assert!(refused.contains("reserve another one"), "{refused}");
-        world.apply(apply(address)).result.unwrap();
+        world.apply(apply(address, 9)).result.unwrap();
         assert_eq!(world.bind(&client(9), address), foreign(address));
         let (offered, _) = world.offer(&client(9)).unwrap();
         assert!(!of_router_and_node.contains(&offered), "{offered}");
@@ -238,7 +208,6 @@ fn from_schema_8_an_apply_stores_a_reservation_that_is_not_served() {
 #[test]
 fn servers_that_other_subnets_name_keep_their_addresses() {
     let mut world = World::new(3);
-    raise(&mut world);
     let hall = json!({
         "name": "hall", "cidr": "10.79.0.0/24", "dns_servers": ["10.77.0.100"],
         "options": {"ntp-servers": "10.77.0.101"},
@@ -261,7 +230,6 @@ fn servers_that_other_subnets_name_keep_their_addresses() {
 #[test]
 fn a_node_may_be_reserved_its_address_by_what_is_no_mac() {
     let mut world = site();
-    raise(&mut world);
     let reservation = json!({"address": ip(106), "client_id": "0102"});
     let reservation: Reservation = serde_json::from_value(reservation).unwrap();
     let client_id = reservation.client_id.clone();

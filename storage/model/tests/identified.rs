@@ -1,14 +1,13 @@
-//! Since schema 6, a lease under a client identifier counts for the card that has it.
+//! A lease under a client identifier counts for the card that has it.
 
 use muster_model::command::DhcpClient;
 use muster_model::state::BootClient;
 use muster_model::{ClientKey, Machine, Object, ObjectKind, Octets, Subnet};
 
 use crate::lease_world::{World, client, ip, mac_of};
-use crate::schema_5::world;
 
-fn with_lease(schema: u16) -> World {
-    let mut world = world(schema);
+fn with_lease() -> World {
+    let mut world = World::founded();
     let system = DhcpClient {
         client_id: Some(Octets(b"system".to_vec())),
         ..client(1)
@@ -20,31 +19,27 @@ fn with_lease(schema: u16) -> World {
 
 #[test]
 fn it_keeps_its_machine_from_being_pruned() {
-    for (schema, why) in [(5, None), (6, Some("it holds a lease for 10.77.0.100"))] {
-        let mut world = with_lease(schema);
-        let machine = Machine {
-            name: "m1".to_owned(),
-            uuid: uuid::Uuid::from_u128(1),
-            macs: vec![mac_of(1)],
-            bootenv: "local".to_owned(),
-            ..Machine::default()
-        };
-        world.put(Object::Machine(machine)).result.unwrap();
-        let said = world.state.why_in_use(ObjectKind::Machine, "m1");
-        assert_eq!(said.as_deref(), why);
-    }
+    let mut world = with_lease();
+    let machine = Machine {
+        name: "m1".to_owned(),
+        uuid: uuid::Uuid::from_u128(1),
+        macs: vec![mac_of(1)],
+        bootenv: "local".to_owned(),
+        ..Machine::default()
+    };
+    world.put(Object::Machine(machine)).result.unwrap();
+    let said = world.state.why_in_use(ObjectKind::Machine, "m1");
+    assert_eq!(said.as_deref(), Some("it holds a lease for 10.77.0.100"));
 }
 
 #[test]
 fn its_subnet_decides_whether_an_unknown_machine_is_discovered() {
-    for schema in [5, 6] {
-        let mut world = with_lease(schema);
-        let subnet = Subnet {
-            discovery: true,
-            ..world.state.subnet("lab").unwrap().clone()
-        };
-        world.put(Object::Subnet(Box::new(subnet))).result.unwrap();
-        let rule = world.state.boot_plan(&BootClient { mac: mac_of(1) }).rule;
-        assert_eq!(rule.contains("of subnet `lab`"), schema == 6, "{rule}");
-    }
+    let mut world = with_lease();
+    let subnet = Subnet {
+        discovery: true,
+        ..world.state.subnet("lab").unwrap().clone()
+    };
+    world.put(Object::Subnet(Box::new(subnet))).result.unwrap();
+    let rule = world.state.boot_plan(&BootClient { mac: mac_of(1) }).rule;
+    assert!(rule.contains("of subnet `lab`"), "{rule}");
 }

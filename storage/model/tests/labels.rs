@@ -1,4 +1,4 @@
-//! Labels of machines, which came with schema 2: what they may be, and how they are written down.
+//! Labels of machines: what they may be, and how they are written down.
 
 use std::collections::BTreeMap;
 
@@ -11,11 +11,6 @@ use uuid::Uuid;
 use crate::site::Site;
 
 const MACHINE: Uuid = Uuid::from_u128(0x11);
-
-/// A cluster at a schema.
-fn at(schema: u16) -> Site {
-    Site::founded(crate::site::member(1, schema), 1000)
-}
 
 fn labels(site: &Site) -> Vec<(&str, &str)> {
     let machine = site.state.machine("m1").expect("it is there");
@@ -55,7 +50,7 @@ fn label(set: &[(&str, &str)], remove: &[&str]) -> Command {
 
 #[test]
 fn labels_are_set_and_removed_one_by_one() {
-    let mut site = at(2);
+    let mut site = Site::new();
     site.try_run(put(&[("rack", "r12"), ("owner", "db")]))
         .expect("put");
     site.try_run(label(&[("rack", "r13"), ("u", "7")], &["owner", "none"]))
@@ -74,7 +69,7 @@ fn labels_are_set_and_removed_one_by_one() {
 
 #[test]
 fn labels_fit_a_screen_and_a_url() {
-    let mut site = at(2);
+    let mut site = Site::new();
     site.try_run(put(&[])).expect("put");
     let long = "x".repeat(256);
     let many: Vec<String> = (0..65).map(|number| format!("l{number}")).collect();
@@ -98,25 +93,7 @@ fn labels_fit_a_screen_and_a_url() {
     assert_eq!(labels(&site), []);
 }
 
-#[test]
-fn a_cluster_at_schema_1_has_no_labels() {
-    let mut site = at(1);
-    site.try_run(put(&[])).expect("a machine without any");
-    for command in [
-        put(&[("rack", "r12")]),
-        label(&[("rack", "r12")], &[]),
-        Command::Many(vec![put(&[("rack", "r12")])]),
-    ] {
-        let refused = site.try_run(command);
-        assert!(
-            matches!(&refused, Err(Rejection::Conflict(why)) if why.contains("finalize")),
-            "{refused:?}"
-        );
-    }
-    assert_eq!(labels(&site), []);
-}
-
-/// What does not have labels is written as ever, so that older binaries read it.
+/// The smallest schema is part of the bytes of a row, and so of the digest.
 #[test]
 fn only_what_has_labels_is_written_as_schema_2() {
     let stamp = |command| {
@@ -127,7 +104,7 @@ fn only_what_has_labels_is_written_as_schema_2() {
     assert_eq!(stamp(Command::RaiseSchema { to: 2 }), 1);
     assert_eq!(stamp(put(&[("rack", "r12")])), 2);
     assert_eq!(stamp(label(&[], &["rack"])), 2);
-    let mut site = at(2);
+    let mut site = Site::new();
     site.try_run(put(&[("rack", "r12")])).expect("put");
     site.try_run(label(&[], &["rack"])).expect("labelled");
     let rows = site.state.rows().expect("rows");

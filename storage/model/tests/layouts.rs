@@ -1,15 +1,13 @@
 //! Storage layouts: what is refused, and that a plan stays within the disks that it names.
 
 use muster_model::layout::{GroupPlan, StorageLayout, StoragePlan};
-use muster_model::schema::CURRENT;
 use muster_model::{Disk, DiskChoice, Hardware};
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
 use serde_json::{Value, json};
 
 fn plan(layout: &Value, install_disk: Option<&Value>) -> Result<StoragePlan, String> {
-    let plan =
-        StorageLayout::read(layout).and_then(|layout| layout.unwrap().plan(install_disk, CURRENT));
+    let plan = StorageLayout::read(layout).and_then(|layout| layout.unwrap().plan(install_disk));
     plan.map_err(|problems| problems.join("; "))
 }
 

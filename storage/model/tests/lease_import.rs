@@ -9,7 +9,6 @@ use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
 
 use crate::lease_world::*;
-use crate::schema_5::world;
 
 /// A lease that was given `ago` seconds ago, and has `left` more.
 fn old(world: &World, mac: u8, host: u8, ago: u32, left: u32) -> OldLease {
@@ -47,7 +46,7 @@ fn import_one(
 
 #[test]
 fn a_silent_client_keeps_its_address_until_its_lease_ends() {
-    let mut world = world(5);
+    let mut world = World::founded();
     assert_eq!(
         import_one(&mut world, 1, 105, 10, 500),
         (Adoption::New, None)
@@ -63,7 +62,7 @@ fn a_silent_client_keeps_its_address_until_its_lease_ends() {
 
 #[test]
 fn the_later_word_of_the_old_server_counts_in_any_order() {
-    let mut world = world(5);
+    let mut world = World::founded();
     import_one(&mut world, 1, 105, 100, 900);
     let revision = world.state.lease(ip(105)).unwrap().revision;
     assert_eq!(import_one(&mut world, 1, 105, 100, 900).0, Adoption::Known);
@@ -76,7 +75,7 @@ fn the_later_word_of_the_old_server_counts_in_any_order() {
 
 #[test]
 fn an_import_takes_no_address_from_a_client_that_has_asked_for_it() {
-    let mut world = world(5);
+    let mut world = World::founded();
     import_one(&mut world, 1, 105, 100, 90_000);
     assert_eq!(
         world.state.confirmable(&client(1), ip(105), world.now),
@@ -101,7 +100,7 @@ fn an_import_takes_no_address_from_a_client_that_has_asked_for_it() {
 
 #[test]
 fn a_lease_that_the_old_server_has_renewed_is_held_until_its_later_end() {
-    let mut world = world(5);
+    let mut world = World::founded();
     world.bind(&client(1), ip(105)).unwrap();
     assert_eq!(
         import_one(&mut world, 1, 105, 100, 90_000).0,
@@ -119,7 +118,7 @@ fn a_lease_that_the_old_server_has_renewed_is_held_until_its_later_end() {
 
 #[test]
 fn a_client_with_several_leases_gets_the_latest_and_the_others_are_held() {
-    let mut world = world(5);
+    let mut world = World::founded();
     let leases = [old(&world, 1, 106, 10, 500), old(&world, 1, 105, 20, 900)];
     for adoption in [Adoption::New, Adoption::Known] {
         assert_eq!(
@@ -144,7 +143,7 @@ fn a_client_with_several_leases_gets_the_latest_and_the_others_are_held() {
 
 #[test]
 fn an_import_says_who_will_not_keep_an_address_also_in_a_subnet_that_is_off() {
-    let mut world = world(5);
+    let mut world = World::founded();
     let mut subnet = world.state.subnet("lab").unwrap().clone();
     (subnet.mode, subnet.routers) = (SubnetMode::Off, vec![ip(109)]);
     world.put(Object::Subnet(Box::new(subnet))).result.unwrap();
@@ -186,18 +185,6 @@ fn an_import_says_who_will_not_keep_an_address_also_in_a_subnet_that_is_off() {
     assert_eq!(world.state.leases_after(None).count(), 6);
 }
 
-#[test]
-fn leases_are_imported_only_when_all_nodes_know_how() {
-    let mut world = world(4);
-    let (node, leases) = (NodeId(1), vec![old(&world, 1, 105, 0, 500)]);
-    assert!(
-        world
-            .apply(Command::ImportLeases { node, leases })
-            .result
-            .is_err()
-    );
-}
-
 proptest! {
     #![proptest_config(ProptestConfig { cases: 300, rng_seed: RngSeed::Fixed(37), ..ProptestConfig::default() })]
 
@@ -206,7 +193,7 @@ proptest! {
     fn imports_and_requests_in_any_order_break_no_promise(
         steps in proptest::collection::vec((any::<bool>(), 0u8..4, 100u8..104, 0u32..3000, 1u32..9000), 1..60),
     ) {
-        let mut world = world(5);
+        let mut world = World::founded();
         // To whom this cluster has promised each address, and until when.
         let mut promises = BTreeMap::new();
         for (is_import, mac, host, secs, left) in steps {
@@ -236,8 +223,8 @@ proptest! {
 
 #[test]
 fn a_client_that_was_back_at_the_old_server_brings_its_new_name() {
-    for (schema, ago, is_renamed) in [(8, 10, false), (9, 100, false), (9, 10, true)] {
-        let mut world = world(schema);
+    for (ago, is_renamed) in [(100, false), (10, true)] {
+        let mut world = World::founded();
         world.bind(&client(1), ip(105)).unwrap();
         world.pass(50);
         let renamed = OldLease {
@@ -246,7 +233,7 @@ fn a_client_that_was_back_at_the_old_server_brings_its_new_name() {
         };
         import(&mut world, std::slice::from_ref(&renamed));
         let name = world.lease(ip(105)).hostname.as_deref();
-        assert_eq!(name == Some("renamed"), is_renamed, "{schema} {ago}");
+        assert_eq!(name == Some("renamed"), is_renamed, "{ago}");
         assert_eq!(import(&mut world, &[renamed])[0].0, Adoption::Known);
     }
 }

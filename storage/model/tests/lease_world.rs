@@ -10,6 +10,8 @@ use muster_model::{
 };
 use muster_model::{Lease, NodeId, Object, Reservation};
 
+use crate::site::Site;
+
 pub const START: Timestamp = Timestamp(1_800_000_000_000);
 pub const LEASE: u64 = 3600;
 /// The committed end is ahead of the promise by as much again, one hour at most.
@@ -37,6 +39,14 @@ impl World {
             now: START,
         };
         world.subnet(size);
+        world
+    }
+
+    /// A cluster with a member and settings, and a pool of ten addresses.
+    pub fn founded() -> Self {
+        let mut world = Self::new(10);
+        world.state = Site::new().state;
+        world.subnet(10);
         world
     }
 

@@ -4,7 +4,6 @@
 use std::net::Ipv4Addr;
 
 use muster_model::command::DhcpClient;
-use muster_model::schema;
 use muster_model::state::{Claim, Grant};
 use muster_model::{ClientKey, Lease, LeaseRule, LeaseState, Object, Octets, Record};
 use muster_model::{Command, NodeId, State, Timestamp};
@@ -225,31 +224,26 @@ fn a_released_address_is_held_until_all_members_know() {
     world.bind(&client(2), ip(100)).unwrap();
 }
 
-/// Since schema 3 single addresses are held back; before that, one keeps all that were given back later.
 #[test]
 fn only_what_is_vouched_for_is_reclaimed() {
-    for (schema, free) in [(2, [true, false, false]), (3, [true, false, true])] {
-        let mut world = World::new(3);
-        world.apply(Command::RaiseSchema { to: schema });
-        for number in 0..3 {
-            world.bind(&client(number), ip(100 + number)).unwrap();
-            world.release(&client(number), ip(100 + number));
-        }
-        let all = world.state.revision();
-        let vouched = |lease: &Record<Lease>| lease.object.address != ip(101);
-        let reclaim = world.state.reclaim_of(all, vouched).unwrap();
-        world.apply(reclaim).result.unwrap();
-        let now = [100, 101, 102].map(|last| world.lease(ip(last)).free);
-        assert_eq!(now, free, "schema {schema}");
-        assert_eq!(world.state.reclaim_of(all, vouched), None);
+    let mut world = World::new(3);
+    for number in 0..3 {
+        world.bind(&client(number), ip(100 + number)).unwrap();
+        world.release(&client(number), ip(100 + number));
     }
+    let all = world.state.revision();
+    let vouched = |lease: &Record<Lease>| lease.object.address != ip(101);
+    let reclaim = world.state.reclaim_of(all, vouched).unwrap();
+    world.apply(reclaim).result.unwrap();
+    let now = [100, 101, 102].map(|last| world.lease(ip(last)).free);
+    assert_eq!(now, [true, false, true]);
+    assert_eq!(world.state.reclaim_of(all, vouched), None);
 }
 
 /// An address that was bound again since is not reclaimed by its name.
 #[test]
 fn what_was_given_back_since_is_not_reclaimed() {
     let mut world = World::new(1);
-    world.apply(Command::RaiseSchema { to: 3 });
     let one = client(1);
     world.bind(&one, ip(100)).unwrap();
     world.release(&one, ip(100)).result.unwrap();
@@ -266,7 +260,6 @@ fn what_was_given_back_since_is_not_reclaimed() {
 #[test]
 fn what_is_given_back_late_may_have_been_given_anew() {
     let mut world = World::new(1);
-    world.apply(Command::RaiseSchema { to: 2 }).result.unwrap();
     let late = Command::RELEASE_MS;
     // When the lease was written last, when the client gave it back, and when that is written, in
     // milliseconds; and whether it is.
@@ -291,9 +284,6 @@ fn what_is_given_back_late_may_have_been_given_anew() {
         let state = world.lease(ip(100)).state;
         assert_eq!(outcome.result.is_ok(), good, "{bound} {sent} {written}");
         assert_eq!(state == LeaseState::Released, good);
-        // Binaries that do not look at it must not read it.
-        let (_, entry) = world.entries.last().unwrap();
-        assert_eq!(schema::needs(entry), 2);
     }
 }
 

@@ -2,22 +2,24 @@
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::panic, missing_docs)]
 
 mod lease_world;
-mod schema_5;
 mod site;
 
 mod access;
 mod applied;
 mod artifacts;
 mod bonds;
+mod boots;
 mod deduplication;
 mod fixed;
 mod golden;
 mod identified;
 mod identity;
+mod infiniband;
 mod installs;
 mod labels;
 mod layouts;
 mod lease_import;
+mod lease_times;
 mod leases;
 mod machines;
 mod members;

@@ -4,18 +4,13 @@ use std::net::Ipv4Addr;
 
 use muster_model::command::{Bind, DhcpClient, KeyCommand, PutMode, Refounding};
 use muster_model::state::{Claim, EVENTS_OCTETS_MAX};
-use muster_model::{Command, Effect, Mac, NodeId, Revision, State, Timestamp};
+use muster_model::{Command, Effect, Mac, NodeId, Revision, State, Timestamp, schema};
 use muster_model::{
     JoinToken, LeaseState, Machine, Member, Object, Octets, SealedKey, Sha256, Token,
 };
 use uuid::Uuid;
 
 use crate::site::Site;
-
-/// A second passes from command to command.
-fn founded() -> Site {
-    Site::founded(member(1, &[]), 1000)
-}
 
 fn bind(site: &mut Site, last: u8) -> Ipv4Addr {
     let client = client(last);
@@ -35,7 +30,7 @@ fn bind(site: &mut Site, last: u8) -> Ipv4Addr {
 fn member(last: u8, identifiers: &[Ipv4Addr]) -> Member {
     Member {
         identifiers: identifiers.to_vec(),
-        ..crate::site::member(last, 1)
+        ..crate::site::member(last, schema::CURRENT)
     }
 }
 
@@ -66,7 +61,7 @@ fn subnet() -> Command {
 #[test]
 fn an_identifier_that_its_node_gave_up_is_honoured_until_the_last_lease_ends() {
     let (old, new) = (Ipv4Addr::new(10, 0, 0, 1), Ipv4Addr::new(10, 0, 0, 2));
-    let mut site = founded();
+    let mut site = Site::new();
     site.run(subnet());
     site.run(Command::UpdateMember(Box::new(member(1, &[old]))));
     let address = bind(&mut site, 1);
@@ -84,7 +79,7 @@ fn an_identifier_that_its_node_gave_up_is_honoured_until_the_last_lease_ends() {
 
 #[test]
 fn no_address_is_free_early_while_a_removed_member_may_still_confirm_it() {
-    let mut site = founded();
+    let mut site = Site::new();
     site.run(subnet());
     let Effect::Member(second) = site.run(Command::AddMember {
         member: Box::new(member(2, &[])),
@@ -129,7 +124,7 @@ fn no_address_is_free_early_while_a_removed_member_may_still_confirm_it() {
 
 #[test]
 fn history_is_bounded_in_octets_and_says_what_it_forgot() {
-    let mut site = founded();
+    let mut site = Site::new();
     let machine = Machine {
         uuid: Uuid::from_u128(7),
         name: "m1".into(),
@@ -173,7 +168,7 @@ fn history_is_bounded_in_octets_and_says_what_it_forgot() {
 
 #[test]
 fn a_lost_cluster_goes_on_as_a_new_one_with_its_objects_and_without_its_tokens() {
-    let mut site = founded();
+    let mut site = Site::new();
     site.run(subnet());
     let address = bind(&mut site, 1);
     for (hash, token) in [(7, true), (8, false)] {
@@ -214,7 +209,7 @@ fn a_lost_cluster_goes_on_as_a_new_one_with_its_objects_and_without_its_tokens()
 
 #[test]
 fn a_change_of_the_keys_that_was_prepared_before_another_is_refused() {
-    let mut site = Site::founded(crate::site::member(1, 8), 1000);
+    let mut site = Site::new();
     let replace = |site: &Site| -> Command {
         let cluster = site.state.cluster().unwrap();
         let id = cluster.keyring.last().map_or(0, |key| key.id) + 1;

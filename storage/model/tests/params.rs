@@ -7,11 +7,11 @@ use muster_model::state::{Kept, ParamValue};
 use muster_model::{
     Actor, Command, Entry, Mac, Proposal, Rejection, RequestId, Revision, State, Timestamp,
 };
-use muster_model::{
-    Machine, Member, NodeId, Object, Octets, Param, Profile, Sealed, SealedKey, Sha256,
-};
+use muster_model::{Machine, Object, Octets, Param, Profile, Sealed, SealedKey, schema};
 use serde_json::{Value, json};
 use uuid::Uuid;
+
+use crate::site::member;
 
 #[derive(Default)]
 struct Log {
@@ -225,23 +225,7 @@ fn a_key_goes_when_nothing_is_sealed_with_it() {
         ca_key_sealed: Octets::default(),
         keyring: vec![key(1)],
         admin_password_hash: String::new(),
-        member: Member {
-            id: NodeId(1),
-            name: "n1".into(),
-            address: [127, 0, 0, 1].into(),
-            peer_port: 1,
-            api_port: 2,
-            boot_port: 3,
-            version: String::new(),
-            min_schema: 1,
-            max_schema: 1,
-            key_hash: Sha256([0; 32]),
-            identifiers: Vec::new(),
-            macs: Vec::new(),
-            addresses6: Vec::new(),
-            witness: false,
-            room: None,
-        },
+        member: member(1, schema::CURRENT),
     }));
     assert_eq!(log.run(found), "ok");
     log.put(Object::Param(param("pw", true)));

@@ -4,24 +4,17 @@ use muster_model::command::DhcpClient;
 use muster_model::{Object, Octets, Reservation};
 
 use crate::lease_world::{World, client, ip, mac_of, owner, taken};
-use crate::schema_5::world;
 
-/// Reserves an address for a client identifier, and for the second card.
-fn reserve(world: &mut World, id: &Octets) -> bool {
+#[test]
+fn the_address_stays_held_for_as_long_as_any_card_was_promised() {
+    let id = Octets(b"cable".to_vec());
+    let mut world = World::founded();
     let reservation = Reservation {
         client_id: Some(id.clone()),
         other_macs: vec![mac_of(2)],
         ..owner(ip(50))
     };
-    world.put(Object::Reservation(reservation)).result.is_ok()
-}
-
-#[test]
-fn the_address_stays_held_for_as_long_as_any_card_was_promised() {
-    let id = Octets(b"cable".to_vec());
-    assert!(!reserve(&mut world(5), &id));
-    let mut world = world(6);
-    assert!(reserve(&mut world, &id));
+    world.put(Object::Reservation(reservation)).result.unwrap();
     let cable = DhcpClient {
         client_id: Some(id),
         ..client(1)

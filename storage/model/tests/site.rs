@@ -3,7 +3,7 @@
 use muster_model::command::Founding;
 use muster_model::{
     Actor, Command, Effect, Entry, NodeId, Proposal, Rejection, RequestId, Revision, State,
-    Timestamp,
+    Timestamp, schema,
 };
 use muster_model::{Member, Octets, Sha256};
 use uuid::Uuid;
@@ -18,6 +18,11 @@ pub struct Site {
 }
 
 impl Site {
+    /// Founded at the newest schema; a second passes from command to command.
+    pub fn new() -> Self {
+        Self::founded(member(1, schema::CURRENT), 1000)
+    }
+
     /// Founded by this member; so many milliseconds pass from command to command.
     pub fn founded(member: Member, step: u64) -> Self {
         let mut site = Self {
@@ -71,8 +76,8 @@ pub fn member(last: u8, max_schema: u16) -> Member {
         peer_port: 8093,
         api_port: 8092,
         boot_port: 8091,
-        version: "0.1.0".into(),
-        min_schema: 1,
+        version: env!("CARGO_PKG_VERSION").into(),
+        min_schema: schema::OLDEST,
         max_schema,
         key_hash: Sha256([last; 32]),
         identifiers: Vec::new(),

@@ -3,7 +3,7 @@
 use muster_model::stored_texts::{IN_CLEANUP, INSTALL_RUNS, exit_code_in, exit_message};
 
 #[test]
-fn the_texts_are_those_of_0_5_0() {
+fn the_texts_are_those_in_stored_rows() {
     assert_eq!(INSTALL_RUNS, "whose install is running");
     assert_eq!(IN_CLEANUP, "in the clean-up, ");
     assert_eq!(exit_message(127), "exit code 127");

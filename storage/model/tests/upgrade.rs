@@ -1,16 +1,14 @@
 //! From one schema to the next: not before every member supports it, and never back.
 
 use muster_model::command::PutMode;
-use muster_model::schema::{self, Corrupt};
-use muster_model::{Command, Effect, NodeId, Rejection, Revision, State, Timestamp};
-use muster_model::{Member, Object, Seen, Settings, Step};
-use serde_json::json;
-use uuid::Uuid;
+use muster_model::schema::{CURRENT, Corrupt, OLDEST};
+use muster_model::{Command, Effect, NodeId, Rejection, State, Timestamp};
+use muster_model::{Member, Object, Settings};
 
 use crate::site::{Site, member};
 
 /// One that no binary of today knows.
-const NEXT: u16 = schema::CURRENT + 1;
+const NEXT: u16 = CURRENT + 1;
 
 const HOUR: u64 = 3_600_000;
 
@@ -48,27 +46,27 @@ fn refused(result: Result<impl std::fmt::Debug, Rejection>) -> String {
 
 #[test]
 fn the_schema_is_raised_only_when_every_member_supports_it() {
-    let mut site = founded(1);
-    let second = join(&mut site, 2, 1).expect("it joins");
-    let raise = || Command::RaiseSchema { to: 2 };
+    let mut site = founded(OLDEST);
+    let second = join(&mut site, 2, OLDEST).expect("it joins");
+    let raise = || Command::RaiseSchema { to: CURRENT };
     assert!(refused(site.try_run(raise())).contains("n1, n2"));
-    restarted(&mut site, NodeId(1), 1, 2).expect("it is upgraded");
+    restarted(&mut site, NodeId(1), 1, CURRENT).expect("it is upgraded");
     assert_eq!(site.state.raisable_since(), None);
     let why = refused(site.try_run(raise()));
     assert!(why.contains("n2") && !why.contains("n1"), "{why}");
-    assert_eq!(site.state.schema(), 1);
+    assert_eq!(site.state.schema(), OLDEST);
 
     // As long as it is not raised, any of them may be put back.
-    restarted(&mut site, second, 2, 2).expect("it is upgraded");
+    restarted(&mut site, second, 2, CURRENT).expect("it is upgraded");
     assert!(site.state.raisable_since().is_some());
-    restarted(&mut site, second, 2, 1).expect("it is put back");
+    restarted(&mut site, second, 2, OLDEST).expect("it is put back");
     assert_eq!(site.state.raisable_since(), None);
 }
 
 #[test]
 fn the_cluster_goes_on_by_itself_when_the_settings_say_so() {
-    let mut site = founded(1);
-    restarted(&mut site, NodeId(1), 1, 2).expect("it is upgraded");
+    let mut site = founded(OLDEST);
+    restarted(&mut site, NodeId(1), 1, CURRENT).expect("it is upgraded");
     let since = Timestamp(1_000_000 + 2 * HOUR);
     assert_eq!(site.state.raisable_since(), Some(since));
     assert_eq!(
@@ -77,7 +75,7 @@ fn the_cluster_goes_on_by_itself_when_the_settings_say_so() {
         "a day later"
     );
     // Another restart does not put it off.
-    restarted(&mut site, NodeId(1), 1, 2).expect("it is restarted");
+    restarted(&mut site, NodeId(1), 1, CURRENT).expect("it is restarted");
     assert_eq!(site.state.raisable_since(), Some(since));
     let by_hand = Settings {
         finalize_after_secs: 0,
@@ -93,7 +91,7 @@ fn the_cluster_goes_on_by_itself_when_the_settings_say_so() {
 
 #[test]
 fn a_binary_that_does_not_know_the_schema_stops_where_it_is_raised() {
-    let mut site = founded(1);
+    let mut site = founded(OLDEST);
     restarted(&mut site, NodeId(1), 1, NEXT).expect("its record says so");
     site.state.take_rows().expect("rows until here");
     let raised = site.try_run(Command::RaiseSchema { to: NEXT });
@@ -108,9 +106,9 @@ fn a_binary_that_does_not_know_the_schema_stops_where_it_is_raised() {
 #[test]
 fn a_binary_that_is_too_old_or_too_new_is_no_member() {
     // All of its members support it from the start.
-    let mut site = founded(schema::CURRENT);
-    assert_eq!(site.state.schema(), schema::CURRENT);
-    let old = refused(join(&mut site, 2, schema::CURRENT - 1));
+    let mut site = founded(CURRENT);
+    assert_eq!(site.state.schema(), CURRENT);
+    let old = refused(join(&mut site, 2, OLDEST));
     assert!(old.contains("install a newer version"), "{old}");
     let new = Box::new(Member {
         min_schema: NEXT,
@@ -121,13 +119,13 @@ fn a_binary_that_is_too_old_or_too_new_is_no_member() {
         token: None,
     }));
     assert!(new.contains("in between"), "{new}");
-    let back = refused(restarted(&mut site, NodeId(1), 1, schema::CURRENT - 1));
+    let back = refused(restarted(&mut site, NodeId(1), 1, OLDEST));
     assert!(back.contains("this cluster has schema"), "{back}");
 }
 
 #[test]
 fn state_of_a_newer_schema_is_not_loaded() {
-    let mut site = founded(schema::CURRENT);
+    let mut site = founded(CURRENT);
     let rows = site.state.take_rows().expect("its rows");
     let rows = rows.into_iter().filter_map(|row| {
         let mut value = row.value?;
@@ -145,103 +143,8 @@ fn state_of_a_newer_schema_is_not_loaded() {
     );
 }
 
-const MACHINE: Uuid = Uuid::from_u128(0x11);
-
-/// Facts by node, second and step, in the order in which they are written; how many boots are under way
-/// after them.
-fn under_way(schema: u16, facts: &[(u64, u64, Step)]) -> usize {
-    let mut site = founded(schema);
-    let machine = json!({"uuid": MACHINE, "name": "m1", "macs": ["52:54:00:00:00:50"],
-        "bootenv": "live"});
-    site.run(Command::Put {
-        object: Object::Machine(serde_json::from_value(machine).expect("a machine")),
-        mode: PutMode::Create,
-    });
-    for (node, second, step) in facts {
-        site.run(Command::Saw {
-            node: NodeId(*node),
-            seen: vec![Seen {
-                machine: MACHINE,
-                at: Timestamp(second * 1000),
-                step: step.clone(),
-            }],
-        });
-    }
-    let far = Timestamp(1_000_000 + 1000 * HOUR);
-    site.state.stalled_boots(far).count()
-}
-
-fn bound() -> Step {
-    Step::Bound {
-        address: [10, 77, 0, 50].into(),
-    }
-}
-
-fn script(boots: &str) -> Step {
-    Step::Script {
-        boots: boots.into(),
-        revision: Revision(0),
-        attempt: None,
-        why: String::new(),
-    }
-}
-
 #[test]
-fn from_schema_2_on_boots_are_watched_from_their_beginning_and_by_nothing_late() {
-    let kernel = || Step::Kernel { path: "k".into() };
-    for (why, facts, old, new) in [
-        (
-            "in time",
-            vec![(1, 10, script("live")), (2, 20, script("local"))],
-            0,
-            0,
-        ),
-        (
-            "a disk's boot before",
-            vec![(1, 30, script("live")), (2, 20, script("local"))],
-            0,
-            1,
-        ),
-        (
-            "another before",
-            vec![(1, 30, script("live")), (2, 20, script("other"))],
-            1,
-            1,
-        ),
-        (
-            "a kernel before",
-            vec![(1, 30, script("live")), (2, 20, kernel())],
-            0,
-            1,
-        ),
-        (
-            "a kernel by a slower clock",
-            vec![(1, 30, script("live")), (2, 29, kernel())],
-            0,
-            0,
-        ),
-        (
-            "a script after its kernel",
-            vec![(1, 30, kernel()), (2, 29, script("live"))],
-            1,
-            0,
-        ),
-        (
-            "the next boot",
-            vec![(1, 30, kernel()), (2, 40, script("live"))],
-            1,
-            1,
-        ),
-        ("no script yet", vec![(1, 1 << 30, bound())], 0, 1),
-        // Seconds of days to come.
-        (
-            "a clock that was wrong",
-            vec![(1, 1 << 30, script("live")), (2, 1 << 31, script("local"))],
-            0,
-            0,
-        ),
-    ] {
-        assert_eq!(under_way(1, &facts), old, "{why}, as 0.1.0 does");
-        assert_eq!(under_way(2, &facts), new, "{why}");
-    }
+fn a_cluster_of_a_schema_that_no_longer_runs_is_not_founded() {
+    let stopped = founded(OLDEST - 1).state.take_rows();
+    assert!(matches!(stopped, Err(Corrupt::Older { .. })), "{stopped:?}");
 }

@@ -3,21 +3,21 @@
 use muster_model::{Command, Object, ObjectKind, Octets, Reservation, Revision, Settings};
 
 use crate::lease_world::{World, client, ip, mac_of, owner, taken};
-use crate::schema_5::world;
 
-fn set(world: &mut World, is_on: bool) -> Option<Revision> {
+fn set(world: &mut World, is_on: bool) -> Revision {
     let settings = Settings {
         reservations_without_quorum: is_on,
         ..world.state.settings().clone()
     };
     let outcome = world.put(Object::Settings(Box::new(settings)));
-    outcome.result.ok().map(|_| outcome.revision)
+    outcome.result.unwrap();
+    outcome.revision
 }
 
 /// The setting is on, and address 50 is reserved for client 1.
 fn site() -> World {
-    let mut world = world(8);
-    set(&mut world, true).unwrap();
+    let mut world = World::founded();
+    set(&mut world, true);
     world.reserve(ip(50), 1).result.unwrap();
     world
 }
@@ -39,11 +39,6 @@ fn unreserve(world: &mut World, address: std::net::Ipv4Addr) -> Revision {
 }
 
 #[test]
-fn the_setting_needs_schema_8() {
-    assert_eq!(set(&mut world(7), true), None);
-}
-
-#[test]
 fn only_a_reservation_by_mac_is_served_and_only_to_its_client() {
     let mut world = site();
     assert_eq!(
@@ -58,7 +53,7 @@ fn only_a_reservation_by_mac_is_served_and_only_to_its_client() {
     };
     world.put(Object::Reservation(by_id)).result.unwrap();
     assert_eq!(world.state.lease_without_quorum(&client(2), ip(51)), None);
-    set(&mut world, false).unwrap();
+    set(&mut world, false);
     assert_eq!(world.state.lease_without_quorum(&client(1), ip(50)), None);
 }
 
@@ -107,7 +102,7 @@ fn the_pool_does_not_offer_the_address_of_a_deleted_reservation_yet() {
 fn changes_are_blocked_until_all_nodes_know_that_the_setting_is_off() {
     let mut world = site();
     world.reserve(ip(51), 3).result.unwrap();
-    let turned_off = set(&mut world, false).unwrap();
+    let turned_off = set(&mut world, false);
     world.reserve(ip(50), 2).result.unwrap();
     assert_eq!(world.bind(&client(2), ip(50)), taken(ip(50)));
     unblock(&mut world, turned_off);

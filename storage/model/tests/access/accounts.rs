@@ -1,52 +1,35 @@
-//! What becomes of users in an upgrade, and what ends with them.
+//! Which roles users get, and what ends with them.
 
 use muster_model::access::Rights;
 use muster_model::journal::{Origin, Proof};
-use muster_model::{Actor, Command, Identity, Rejection, Revision, Session, Token, schema};
+use muster_model::{Actor, Command, Identity, Rejection, Revision, Session, Token};
 use serde_json::json;
 
 use super::{change, delete, eve, put, racks, token};
-use crate::site::{Site, entry, member};
+use crate::site::{Site, entry};
 
 #[test]
-fn an_upgrade_keeps_users_and_their_programs_working() {
-    for from in [2, 3] {
-        let mut site = Site::founded(member(1, from), 1000);
-        let user = |name| put("user", json!({"name": name, "password_hash": "x"}));
-        site.run(user("old"));
-        let viewer = put(
-            "user",
-            json!({"name": "eve", "password_hash": "x", "roles": ["viewer"]}),
-        );
-        assert!(
-            site.try_run(viewer.clone())
-                .unwrap_err()
-                .to_string()
-                .contains("finalize")
-        );
-        site.run(Command::UpdateMember(Box::new(member(1, schema::CURRENT))));
-        site.run(Command::RaiseSchema {
-            to: schema::CURRENT,
-        });
-        let robot = put("user", json!({"name": "robot"}));
-        site.run(Command::Many(vec![
-            viewer,
-            robot,
-            put("settings", json!({})),
-            user("old"),
-            user("new"),
-            user("eve"),
-        ]));
-        let is_admin = |name| {
-            Rights::of_user(&site.state, name)
-                .unwrap()
-                .is_administrator()
-        };
-        assert_eq!(
-            ["admin", "old", "new", "eve", "robot"].map(is_admin),
-            [true, true, true, false, false]
-        );
-    }
+fn only_a_new_user_with_a_password_gets_the_default_roles() {
+    let mut site = Site::new();
+    site.run(put("settings", json!({"default_roles": ["admin"]})));
+    let user = |name| put("user", json!({"name": name, "password_hash": "x"}));
+    let viewer = json!({"name": "eve", "password_hash": "x", "roles": ["viewer"]});
+    site.run(Command::Many(vec![
+        put("user", viewer),
+        put("user", json!({"name": "ci"})),
+        put("settings", json!({})),
+        user("new"),
+        user("eve"),
+    ]));
+    let is_admin = |name| {
+        Rights::of_user(&site.state, name)
+            .unwrap()
+            .is_administrator()
+    };
+    assert_eq!(
+        ["admin", "new", "eve", "ci"].map(is_admin),
+        [true, true, false, false]
+    );
 }
 
 #[test]
@@ -142,7 +125,7 @@ fn nobody_signs_on_under_the_name_of_another() {
 }
 
 #[test]
-fn an_older_program_removes_nothing_that_it_does_not_know() {
+fn a_put_without_roles_keeps_the_fields_that_go_with_them() {
     let mut site = racks();
     site.run(put(
         "settings",

@@ -10,10 +10,10 @@ mod writes;
 
 use muster_model::access::Rights;
 use muster_model::command::PutMode;
-use muster_model::{Command, ObjectKind, Sha256, Timestamp, Token, schema};
+use muster_model::{Command, ObjectKind, Sha256, Timestamp, Token};
 use serde_json::{Value, json};
 
-use crate::site::{Site, member};
+use crate::site::Site;
 
 fn put(kind: &str, fields: Value) -> Command {
     let object = kind.parse::<ObjectKind>().unwrap().read(fields).unwrap();
@@ -53,7 +53,7 @@ fn token(number: u8, user: &str) -> Token {
 
 /// Two racks with a machine each. `m1` has the profile `p1` and the bootenv `b1`, whose template `t1` includes `part1`.
 fn racks() -> Site {
-    let mut site = Site::founded(member(1, schema::CURRENT), 1000);
+    let mut site = Site::new();
     site.run(put("user", json!({"name": "admin", "password_hash": "x"})));
     for n in [1, 2] {
         let [profile, part, template, bootenv, name, rack] =

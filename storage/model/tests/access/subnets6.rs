@@ -5,7 +5,6 @@ use muster_model::{Command, ObjectKind};
 use serde_json::{Value, json};
 
 use super::{change, delete, eve, put, racks};
-use crate::site::{Site, member};
 
 fn subnet6(name: &str, mut fields: Value) -> Command {
     fields["name"] = name.into();
@@ -121,11 +120,4 @@ fn mistakes_are_refused_with_their_cause() {
             .to_string();
         assert!(refusal.contains(cause), "{refusal}");
     }
-}
-
-#[test]
-fn ipv6_subnets_wait_for_the_end_of_an_upgrade() {
-    let mut site = Site::founded(member(1, 6), 1000);
-    let refusal = site.try_run(lab()).unwrap_err().to_string();
-    assert!(refusal.contains("finalize"), "{refusal}");
 }

@@ -16,15 +16,9 @@ fn subnet(mode: &str) -> Object {
     serde_json::from_value(json!({"subnet": subnet})).unwrap()
 }
 
-fn site(schema: u16) -> World {
-    let mut world = World {
-        state: State::default(),
-        other: State::default(),
-        ..World::new()
-    };
-    world.propose(Command::RaiseSchema { to: schema }).unwrap();
+fn site() -> World {
+    let mut world = World::new();
     world.put(subnet("proxy"));
-    world.put(machine("local"));
     world
 }
 
@@ -71,7 +65,7 @@ fn wait(why: &str) -> Step {
 
 #[test]
 fn a_machine_has_the_address_that_it_requested_last() {
-    let mut world = site(schema::CURRENT);
+    let mut world = site();
     for address in [FIRST, SECOND] {
         assert!(request(&mut world, MAC, address));
         assert_eq!(address_of_m1(&world), Some(address));
@@ -83,7 +77,7 @@ fn a_machine_has_the_address_that_it_requested_last() {
 
 #[test]
 fn only_a_change_of_an_external_lease_is_written() {
-    let mut world = site(schema::CURRENT);
+    let mut world = site();
     request(&mut world, MAC, FIRST);
     for (mac, address) in [
         (MAC, FIRST),
@@ -105,7 +99,7 @@ fn only_a_change_of_an_external_lease_is_written() {
 #[test]
 fn a_machine_loses_the_address_that_another_client_takes() {
     for is_registered in [false, true] {
-        let mut world = site(schema::CURRENT);
+        let mut world = site();
         if is_registered {
             world.put(Object::Machine(Machine {
                 uuid: Uuid::from_u128(0x12),
@@ -122,20 +116,12 @@ fn a_machine_loses_the_address_that_another_client_takes() {
 
 #[test]
 fn external_leases_count_only_in_proxy_mode() {
-    let mut world = site(schema::CURRENT);
+    let mut world = site();
     request(&mut world, MAC, FIRST);
     world.put(subnet("full"));
     assert_eq!(address_of_m1(&world), None);
     assert_eq!(client(&world, FIRST), None);
     assert!(!request(&mut world, MAC, SECOND));
-}
-
-#[test]
-fn schema_6_gets_no_external_lease_no_proxy_step_and_no_reason() {
-    let mut world = site(6);
-    assert!(!request(&mut world, MAC, FIRST));
-    assert_eq!(world.state.storable_step(Step::ProxyOffered), None);
-    assert_eq!(world.state.storable_step(wait("why")), Some(wait("")));
 }
 
 #[test]
@@ -156,6 +142,6 @@ fn the_last_reason_counts_until_the_machine_comes_further() {
 
 #[test]
 fn a_long_reason_is_cut_between_characters() {
-    let stored = World::new().state.storable_step(wait(&"ä".repeat(1000)));
-    assert_eq!(stored, Some(wait(&"ä".repeat(300))));
+    let stored = wait(&"ä".repeat(1000)).shortened();
+    assert_eq!(stored, wait(&"ä".repeat(300)));
 }

@@ -8,7 +8,6 @@ use muster_model::{Command, Mac, MarkSelection, ObjectKind, Rejection};
 use serde_json::json;
 
 use super::{World, has, mac, put, server, server_with};
-use crate::site::{Site, member};
 
 /// How many MACs one write replaces.
 const BATCH: u32 = 500;
@@ -42,10 +41,10 @@ fn forget(machine: &str, removed_by: Option<&str>, resume_rules: bool) -> Discov
 }
 
 impl World {
-    /// Gives one machine new MACs again and again.
-    fn flood(&mut self, user: &str) -> Result<(), Rejection> {
+    /// Gives one machine new MACs again and again. `user` names who makes each write.
+    fn flood(&mut self, user: impl Fn(u32) -> String) -> Result<(), Rejection> {
         for write in 0..WRITES {
-            self.try_as(user, with_macs(write * BATCH..(write + 1) * BATCH))?;
+            self.try_as(&user(write), with_macs(write * BATCH..(write + 1) * BATCH))?;
             self.state.take_rows().unwrap();
         }
         Ok(())
@@ -61,7 +60,10 @@ impl World {
 fn one_writer_is_refused_before_the_budget_is_full_and_no_mark_is_lost() {
     let mut world = World::new();
     world.put("rule", json!({"name": "all", "bootenv": "deb"}));
-    has(world.flood("eve").unwrap_err(), "`eve` cannot remove more");
+    has(
+        world.flood(|_| "eve".to_owned()).unwrap_err(),
+        "`eve` cannot remove more",
+    );
     assert!(world.state.spent(Budget::Marks) <= Budget::Marks.size() / 2 + 1024);
     let delete = Command::Delete {
         kind: ObjectKind::Machine,
@@ -84,19 +86,11 @@ fn one_writer_is_refused_before_the_budget_is_full_and_no_mark_is_lost() {
 
 #[test]
 #[ignore = "slow"]
-fn a_budget_that_is_full_from_before_the_upgrade_gets_room_only_with_consent() {
-    let Site { state, index, .. } = Site::founded(member(1, 6), 1);
-    let mut world = World {
-        now: state.time(),
-        state,
-        index,
-        events: Vec::new(),
-    };
+fn a_budget_that_is_full_gets_room_only_with_consent() {
+    let mut world = World::new();
     world.put("rule", json!({"name": "all"}));
     world.add_and_delete("m1", 1);
-    world.flood("eve").unwrap();
-    world.run(Command::UpdateMember(Box::new(member(1, 7))));
-    world.run(Command::RaiseSchema { to: 7 });
+    world.flood(|write| format!("user{write}")).unwrap();
     world.waits(&server(2), "more parts than it can remember");
 
     world.refuses(forget("x*", None, false), "are not remembered");

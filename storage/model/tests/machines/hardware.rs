@@ -1,7 +1,9 @@
 //! What machines say of their hardware, its history, and the disks that an install erases.
 
 use muster_model::command::DiscoveryCommand;
-use muster_model::{DiscoveryReport, Disk, DiskChoice, Hardware, real_serial, real_uuid};
+use muster_model::{
+    ChooseDisks as _, DiscoveryReport, Disk, DiskChoice, Hardware, real_serial, real_uuid,
+};
 use serde_json::{Value, json};
 
 use super::{DAY, World, disk, mac, server, server_with};
@@ -166,10 +168,9 @@ fn install_disk_names_the_disks_that_are_erased_or_is_refused() {
         ],
         ..Hardware::default()
     };
-    let said = |hardware: &Hardware, param: &Value| match hardware.choose_disks(
-        Some(param).filter(|it| !it.is_null()),
-        muster_model::schema::CURRENT,
-    ) {
+    let said = |hardware: &Hardware, param: &Value| match hardware
+        .choose_disks(Some(param).filter(|it| !it.is_null()))
+    {
         DiskChoice::Erases(disks) => Vec::from_iter(disks.iter().map(|it| &*it.name)).join(" "),
         DiskChoice::Stops(why) => why,
         DiskChoice::Unknown => "unknown".to_owned(),

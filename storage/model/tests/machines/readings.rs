@@ -9,7 +9,7 @@ use muster_model::{
 use serde_json::{Value, json};
 
 use super::power::{identity, order, take, world};
-use super::{Site, World, bmc, mac, member, put};
+use super::{World, bmc, mac, put};
 
 impl World {
     /// The controller of `m1` says this now.
@@ -120,25 +120,6 @@ fn a_controller_with_the_serial_of_a_chassis_or_a_placeholder_gets_orders() {
         let ordered = world.try_run(order(m1, PowerAction::Off));
         assert_eq!(ordered.is_ok(), is_switched, "{serial} {others_guid:?}");
     }
-}
-
-#[test]
-fn a_recorded_placeholder_makes_no_stranger_of_a_controller_before_schema_6() {
-    let Site { state, index, .. } = Site::founded(member(1, 5), 1);
-    let mut world = World {
-        now: state.time(),
-        state,
-        index,
-        events: Vec::new(),
-    };
-    world.put("machine", m1_with(bmc("10.0.1.1")));
-    let mut reading = world.reading(On, PLACEHOLDER);
-    reading.identity.guid = None;
-    world.poll(reading.clone());
-    let found = BmcIdentity::default();
-    reading.identity = world.state.identity_to_report(reading.machine, &found);
-    world.poll(reading);
-    assert_eq!(world.known().problem, None);
 }
 
 #[test]

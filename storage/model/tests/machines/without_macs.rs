@@ -21,12 +21,11 @@ fn macs(world: &World) -> &[Mac] {
 }
 
 #[test]
-fn it_needs_a_bmc_and_schema_9() {
+fn it_needs_a_bmc() {
     World::new().refuses(
         put("machine", json!({"name": "new", "macs": []})),
         "at least one MAC",
     );
-    World::with_schema(8).refuses(put("machine", delivered()), "at least one MAC");
 }
 
 #[test]

@@ -1,10 +1,10 @@
-use muster_model::{Machine, Selector, SelectorSyntax};
+use muster_model::{Machine, Selector};
 
 const RACKS: [&str; 6] = ["r1", "r2", "r3", "r10", "a,b", "o'brien"];
 
 /// The values of the label `rack` that a selector chooses. `-` is a machine without that label.
-fn chosen(text: &str, syntax: SelectorSyntax) -> Result<String, String> {
-    let selector = Selector::of_workflow(text, syntax)?;
+fn chosen(text: &str) -> Result<String, String> {
+    let selector = Selector::of_workflow(text)?;
     let fits = |rack: &&str| {
         let labels = (*rack != "-").then(|| ("rack".to_owned(), (*rack).to_owned()));
         selector.fits(&Machine {
@@ -30,11 +30,7 @@ fn a_selector_has_terms_ranges_lists_and_quotes() {
         ("!rack", "-"),
         ("not rack", "-"),
     ] {
-        assert_eq!(
-            chosen(text, SelectorSyntax::Common).as_deref(),
-            Ok(expected),
-            "{text}"
-        );
+        assert_eq!(chosen(text).as_deref(), Ok(expected), "{text}");
     }
 }
 
@@ -53,7 +49,7 @@ fn what_could_select_every_machine_by_mistake_is_refused() {
         "rack!=“r1”",
         "rack notin (r1) x y",
     ] {
-        assert!(chosen(text, SelectorSyntax::Common).is_err(), "{text}");
+        assert!(chosen(text).is_err(), "{text}");
     }
     for text in [
         "rack!=r1 rack!=r2",
@@ -63,16 +59,4 @@ fn what_could_select_every_machine_by_mistake_is_refused() {
     ] {
         assert!(Selector::parse(text).is_err(), "{text}");
     }
-}
-
-#[test]
-fn up_to_schema_6_a_range_is_a_plain_value() {
-    assert_eq!(
-        chosen("rack=r[1-2]", SelectorSyntax::of_schema(6)).as_deref(),
-        Ok("")
-    );
-    assert_eq!(
-        chosen("rack=r[1-2]", SelectorSyntax::of_schema(7)).as_deref(),
-        Ok("r1 r2")
-    );
 }

@@ -3,7 +3,7 @@
 use muster_model::command::Steering::{Cancel, Retry, Skip};
 use serde_json::json;
 
-use super::{FIRST, World, site, site_with_schema};
+use super::{FIRST, World, site};
 
 /// The workflow `rolling` drains, patches and undrains one machine after the other. `guarded` mutes alerts around that.
 fn rack(machines: u16) -> World {
@@ -222,28 +222,26 @@ fn a_machine_that_has_not_begun_has_nothing_to_clean_up() {
 }
 
 #[test]
-fn from_schema_8_a_machine_that_cleans_up_for_a_nested_workflow_does_so_for_the_outer_one() {
-    for (schema, expected) in [(7, "undrain:m2"), (8, "undrain:m2 unmute:m2")] {
-        let mut world = site_with_schema(schema, 2);
-        world.tasks("drain undrain unmute");
-        world.label("m1", "role", "db");
-        let steps = json!([{"task": "drain", "on": "role=db"}]);
-        world.put(
-            "workflow",
-            json!({"name": "inner", "steps": steps, "always": [{"task": "undrain"}]}),
-        );
-        let steps = json!([{"workflow": "inner"}]);
-        world.put(
-            "workflow",
-            json!({"name": "outer", "steps": steps, "always": [{"task": "unmute"}]}),
-        );
-        world.order("outer");
-        world.steer(Cancel, &[]);
+fn a_machine_that_cleans_up_for_a_nested_workflow_does_so_for_the_outer_one() {
+    let mut world = site(2);
+    world.tasks("drain undrain unmute");
+    world.label("m1", "role", "db");
+    let steps = json!([{"task": "drain", "on": "role=db"}]);
+    world.put(
+        "workflow",
+        json!({"name": "inner", "steps": steps, "always": [{"task": "undrain"}]}),
+    );
+    let steps = json!([{"workflow": "inner"}]);
+    world.put(
+        "workflow",
+        json!({"name": "outer", "steps": steps, "always": [{"task": "unmute"}]}),
+    );
+    world.order("outer");
+    world.steer(Cancel, &[]);
 
-        let played = world.play("m1 m2");
-        let of_m2 = Vec::from_iter(played.split(' ').filter(|step| step.ends_with(":m2")));
-        assert_eq!(of_m2.join(" "), expected, "schema {schema}");
-    }
+    let played = world.play("m1 m2");
+    let of_m2 = Vec::from_iter(played.split(' ').filter(|step| step.ends_with(":m2")));
+    assert_eq!(of_m2.join(" "), "undrain:m2 unmute:m2");
 }
 
 #[test]

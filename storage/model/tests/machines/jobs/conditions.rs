@@ -196,9 +196,9 @@ fn the_params_of_a_step_count_for_the_steps_inside_it() {
     assert_eq!(world.play("m1"), "needy:m1");
 }
 
-/// A node of 0.4.0 could not read them.
+/// The smallest schema is part of the bytes of a row, and so of the digest.
 #[test]
-fn new_forms_of_old_fields_need_the_new_schema() {
+fn each_form_of_a_field_is_written_as_the_schema_that_brought_it() {
     for (field, value, needed) in [
         ("on", json!({"a": "b"}), 5),
         ("on", json!("a=b"), 6),

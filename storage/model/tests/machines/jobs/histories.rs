@@ -19,11 +19,11 @@ use std::collections::BTreeSet;
 use std::ops::Range;
 
 use muster_model::command::PowerCommand;
-use muster_model::{Command, Feature, Machine, State, schema};
+use muster_model::{Command, Machine, State};
 use serde_json::json;
 use uuid::Uuid;
 
-use super::site_with_schema;
+use super::site;
 use crate::machines::{World, mac};
 use crate::rules::chance::Chance;
 use commands::Classified;
@@ -39,7 +39,7 @@ const OPERATOR: User = "admin";
 const TENANTS: [User; 2] = ["ann", "bob"];
 const INSTALLERS: [&str; 3] = ["deb", "deb", "rpm"];
 
-/// A deliberate bug, or the rules of an earlier release.
+/// A deliberate bug.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Mutant {
     RestoreKeepsInstalls,
@@ -47,8 +47,6 @@ enum Mutant {
     BulkInstallAsksLastRequest,
     ExportBringsPurposes,
     ReleaseKeepsHostKey,
-    Schema7,
-    Schema8,
 }
 
 struct History {
@@ -70,26 +68,23 @@ struct History {
 }
 
 /// A site without machines. Some seeds have the protection, and some a claim workflow.
-fn site_of(seed: u64, schema: u16, hands_on: bool) -> World {
-    let mut world = site_with_schema(schema, 0);
+fn site_of(seed: u64, hands_on: bool) -> World {
+    let mut world = site(0);
     world.declare_purpose();
     // The installer of `rpm` ignores the params.
-    let says = world.state.supports(Feature::DiskStates).then_some(true);
     world.put(
         "bootenv",
-        json!({"name": "deb", "kernel": "k", "installs": true, "takes_layout": says, "takes_install_disk": says}),
+        json!({"name": "deb", "kernel": "k", "installs": true, "takes_layout": true, "takes_install_disk": true}),
     );
     world.put(
         "bootenv",
-        json!({"name": "rpm", "kernel": "k", "installs": true, "takes_install_disk": says.map(|_| false)}),
+        json!({"name": "rpm", "kernel": "k", "installs": true, "takes_install_disk": false}),
     );
     world.put(
         "param",
         json!({"name": "install-storage", "schema": {"format": "storage-layout"}}),
     );
-    if world.state.supports(Feature::Diskless) {
-        world.declare_diskless();
-    }
+    world.declare_diskless();
     world.put(
         "task",
         json!({"name": "purge", "script": "purge {{ job.disks }}", "destroys": true}),
@@ -104,7 +99,7 @@ fn site_of(seed: u64, schema: u16, hands_on: bool) -> World {
     );
     world.workflow("release", json!([{"task": "purge"}]));
     world.workflow("prepare", json!([{"task": "once"}]));
-    let prepares = seed.is_multiple_of(3) && world.state.supports(Feature::GuardedClaims);
+    let prepares = seed.is_multiple_of(3);
     world.put(
         "pool",
         json!({"name": "lab", "claim_workflow": prepares.then_some("prepare"), "allow_unerased_disks": hands_on}),
@@ -124,14 +119,9 @@ fn site_of(seed: u64, schema: u16, hands_on: bool) -> World {
 
 impl History {
     fn new(seed: u64, mutant: Option<Mutant>) -> Self {
-        let schema = match mutant {
-            Some(Mutant::Schema7) => 7,
-            Some(Mutant::Schema8) => 8,
-            _ => schema::CURRENT,
-        };
-        let hands_on = seed % 7 == 6 && Feature::DiskStates.is_in(schema);
+        let hands_on = seed % 7 == 6;
         let mut history = Self {
-            world: site_of(seed, schema, hands_on),
+            world: site_of(seed, hands_on),
             hands_on,
             chance: Chance(seed),
             mutant,
@@ -181,7 +171,7 @@ impl History {
         self.give_agent(machine);
         let tenant = self.some_tenant(machine);
         let anybody = self.chance.of(&[tenant, OPERATOR]);
-        if self.draws_diskless(12) {
+        if self.one_in(12) {
             self.use_diskless(anybody, machine)?;
         }
         match self.chance.below(108) {
@@ -294,40 +284,6 @@ fn the_oracle_finds_a_bulk_install_that_erases_after_a_cancelled_reinstall() {
     finds(
         Mutant::BulkInstallAsksLastRequest,
         "whose last install is Some(Cancelled)",
-    );
-}
-
-#[test]
-fn the_oracle_finds_a_release_that_frees_a_machine_with_the_os_of_its_tenant() {
-    finds(Mutant::Schema8, "is free with the data of");
-}
-
-#[test]
-fn the_oracle_finds_a_bulk_install_that_erases_after_a_stopped_installer() {
-    finds(
-        Mutant::Schema8,
-        "a bulk install erases a machine that has its OS",
-    );
-}
-
-#[test]
-fn the_oracle_finds_a_swap_of_macs_that_erases_an_installed_machine() {
-    finds(Mutant::Schema8, "a swap of MACs gives the OS");
-}
-
-#[test]
-fn the_oracle_finds_a_former_holder_who_erases_the_install_of_an_operator() {
-    finds(
-        Mutant::Schema7,
-        "the data of admin is erased unasked by a job, for a former holder",
-    );
-}
-
-#[test]
-fn the_oracle_finds_a_holder_from_a_backup_who_erases_the_present_tenant() {
-    finds(
-        Mutant::Schema7,
-        "for a holder from a backup, while a tenant has it",
     );
 }
 

@@ -6,14 +6,13 @@ use muster_model::command::{Admission, JobCommand, PowerCommand};
 use muster_model::state::AgentAction;
 use muster_model::{
     Actor, Command, InstallPhase, JoinToken, ObjectKind, PowerAction, PowerPhase, Revision, Sha256,
-    schema,
 };
 use serde_json::{Value, json};
 use uuid::Uuid;
 
 use super::{FIRST, World, site};
-use crate::machines::{has, mac, put};
-use crate::site::{Site, entry, member};
+use crate::machines::{has, put};
+use crate::site::entry;
 
 impl World {
     #[track_caller]
@@ -125,35 +124,6 @@ fn a_job_of_a_rule_or_of_root_does_not_end_with_whoever_has_resumed_it() {
         world.run(delete_user("ann"));
         world.run(move_to(world.uuid("m1"), "b"));
         world.shows("running: ready");
-    }
-}
-
-#[test]
-fn finalize_pauses_only_the_jobs_of_users_who_have_left() {
-    for (actor, expected) in [
-        ("ann", "paused: asking"),
-        ("boss", "running: asking"),
-        ("rule:new", "running: asking"),
-    ] {
-        let Site { state, index, .. } = Site::founded(member(1, 5), 1);
-        let mut world = World {
-            now: state.time(),
-            state,
-            index,
-            events: Vec::new(),
-        };
-        for name in ["ann", "boss"] {
-            world.put("user", json!({"name": name, "roles": ["admin"]}));
-        }
-        world.put("machine", json!({"name": "m1", "macs": [mac(1)]}));
-        world.workflow("ask", json!([{"approve": "Sure?"}]));
-        world.run_as(actor, world.order_with("ask", |_| {}));
-        world.run(delete_user("ann"));
-        world.shows("running: asking");
-
-        world.run(Command::UpdateMember(Box::new(member(1, schema::CURRENT))));
-        world.run(Command::RaiseSchema { to: 6 });
-        world.shows(expected);
     }
 }
 

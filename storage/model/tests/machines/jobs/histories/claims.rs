@@ -82,11 +82,7 @@ impl History {
     pub fn claim(&mut self) -> Result<(), String> {
         let tenant = self.chance.of(&TENANTS);
         let count = self.machines_of(tenant).len() as u32 + 1;
-        let os = if self.draws_diskless(3) {
-            DISKLESS
-        } else {
-            "deb"
-        };
+        let os = if self.one_in(3) { DISKLESS } else { "deb" };
         let bootenv = self.one_in(2).then(|| os.to_owned());
         self.send_repeatable(
             tenant,

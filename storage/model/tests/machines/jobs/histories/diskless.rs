@@ -2,7 +2,7 @@
 
 use muster_model::command::{Admission, LifecycleCommand};
 use muster_model::state::{BootClient, BootTarget, MachineStatus};
-use muster_model::{DISKLESS_HOST_KEY, Environment, Feature, Octets, Sealed};
+use muster_model::{DISKLESS_HOST_KEY, Environment, Octets, Sealed};
 use serde_json::json;
 use uuid::Uuid;
 
@@ -12,11 +12,6 @@ use crate::machines::jobs::enroll;
 use crate::machines::jobs::lifecycle::diskless::{DISKLESS, diskless_process};
 
 impl History {
-    /// Never with the rules of an earlier release.
-    pub fn draws_diskless(&mut self, one_in: u64) -> bool {
-        self.world.state.supports(Feature::Diskless) && self.one_in(one_in)
-    }
-
     pub fn use_diskless(&mut self, sender: User, machine: Uuid) -> Result<(), String> {
         let object = self.object(machine);
         if object.bootenv != DISKLESS {

@@ -61,7 +61,6 @@ impl History {
             let command = Command::Many(vec![install_order(machine, "deb")]);
             if self.send_install(OPERATOR, &command, &[machine])
                 && self.has_os(self.number_of(machine).unwrap(), "deb")
-                && self.knows_disks()
             {
                 return Err(format!(
                     "a bulk install erases a machine that has its OS, and whose last install is {last:?}"

@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 
 use muster_model::state::{BootClient, BootTarget, MachineStatus};
-use muster_model::{Command, DiscoveryReport, Disk, Feature, PoolPhase};
+use muster_model::{Command, DiscoveryReport, Disk, PoolPhase};
 use serde_json::{Value, json};
 use uuid::Uuid;
 
@@ -147,7 +147,6 @@ impl History {
                 .drives
                 .values()
                 .any(|drive| drive.os.is_some())
-            && self.knows_disks()
         {
             return Err(format!(
                 "a swap of MACs gives the OS of {} to the installer of {}",
@@ -157,17 +156,9 @@ impl History {
         Ok(())
     }
 
-    pub fn knows_disks(&self) -> bool {
-        self.world.state.supports(Feature::Lifecycle)
-    }
-
     /// Compares what the cluster says of a machine with its disks.
     pub fn check_drives(&mut self, number: usize) -> Result<(), String> {
-        let Some(machine) = self
-            .object_of(number)
-            .filter(|_| self.knows_disks())
-            .cloned()
-        else {
+        let Some(machine) = self.object_of(number).cloned() else {
             return Ok(());
         };
         let (state, server) = (&self.world.state, &mut self.servers[number]);

@@ -8,9 +8,8 @@ use muster_model::{
 use serde_json::{Value, json};
 
 use crate::machines::jobs::claims::{claim, offer, release};
-use crate::machines::jobs::{FIRST, enroll, failure, site, site_with_schema};
+use crate::machines::jobs::{FIRST, enroll, failure, site};
 use crate::machines::{World, disk, has, server_with};
-use crate::site::member;
 
 impl World {
     fn contents(&self, name: &str) -> DiskContents {
@@ -235,25 +234,4 @@ fn a_task_that_destroys_only_a_data_disk_leaves_the_os() {
         world.send(report);
         assert_eq!(world.contents("m1"), expected, "{erased}");
     }
-}
-
-#[test]
-fn finalizing_derives_the_disks_from_installs_timelines_and_jobs() {
-    use DiskContents::{Erased, Os, PartlyWritten, Unknown};
-    let mut world = site_with_schema(7, 5);
-    let report = world.install_and_erase(&json!(["DISK1", "DATA1"]));
-    world.send(report);
-    world.run_installer("m2", Status::Done);
-    world.order_and_cancel_install("m2");
-    world.run_installer("m3", Status::Failed);
-    world.order_and_cancel_install("m4");
-    world.run_installer("m5", Status::Done);
-    assert!(world.bulk_skips("m2", "deb", false));
-
-    world.run(Command::UpdateMember(Box::new(member(1, 8))));
-    world.run(Command::RaiseSchema { to: 8 });
-    world.reload();
-    let contents = ["m1", "m2", "m3", "m4", "m5"].map(|name| world.contents(name));
-    assert_eq!(contents, [Erased, Os, PartlyWritten, Unknown, Os]);
-    assert!(world.bulk_skips("m2", "deb", false));
 }

@@ -15,7 +15,7 @@ use super::rebuild_of;
 use crate::machines::jobs::claim_changes::transfer;
 use crate::machines::jobs::claims::{claim_with, delete, lab, release};
 use crate::machines::jobs::holders::{tenants, up_to};
-use crate::machines::jobs::{enroll, process, site, site_with_schema};
+use crate::machines::jobs::{enroll, process, site};
 use crate::machines::{World, disk, put, server_with};
 
 pub const DISKLESS: &str = "os";
@@ -464,13 +464,10 @@ fn a_rebuild_changes_between_an_installed_and_a_diskless_os() {
 }
 
 #[test]
-fn a_diskless_bootenv_installs_nothing_and_needs_schema_9() {
-    let bootenv = |installs| {
-        put(
-            "bootenv",
-            json!({"name": "os", "kernel": "k", "diskless": true, "installs": installs}),
-        )
-    };
-    site(0).refuses(bootenv(true), "cannot both install and be diskless");
-    site_with_schema(8, 0).refuses(bootenv(false), "finalize");
+fn a_diskless_bootenv_installs_nothing() {
+    let bootenv = json!({"name": "os", "kernel": "k", "diskless": true, "installs": true});
+    site(0).refuses(
+        put("bootenv", bootenv),
+        "cannot both install and be diskless",
+    );
 }

@@ -1,13 +1,12 @@
 //! Each disk has a state of its own, and a release must erase all that may have its holder's data.
 
 use muster_model::command::{Claimant, DiscoveryCommand, LifecycleCommand, PowerCommand};
-use muster_model::{ChangeNote, Command, Disk, Feature, ObjectKind, PowerPhase, PowerStep, Status};
+use muster_model::{ChangeNote, Command, Disk, PowerPhase, PowerStep, Status};
 use serde_json::{Value, json};
 
-use crate::machines::jobs::claims::{claim, claim_with, delete, offer, release, release_by_name};
-use crate::machines::jobs::{enroll, site_with_schema};
+use crate::machines::jobs::claims::{claim, claim_with, offer, release, release_by_name};
+use crate::machines::jobs::{enroll, site};
 use crate::machines::{World, bmc, bmc_changes, disk, has, mac, power, server_with};
-use crate::site::member;
 
 const ALL: [&str; 4] = ["DISK1", "DATA", "LUN", "STICK"];
 
@@ -19,8 +18,8 @@ fn layout(keep: bool) -> Value {
 }
 
 /// The pool `lab` with `m1`, which has two built-in disks, one on a SAN and one on USB.
-fn lab_with_schema(schema: u16, params: &Value) -> World {
-    let mut world = site_with_schema(schema, 2);
+fn lab(params: &Value) -> World {
+    let mut world = site(2);
     world.put(
         "param",
         json!({"name": "install-storage", "schema": {"format": "storage-layout"}}),
@@ -38,30 +37,13 @@ fn lab_with_schema(schema: u16, params: &Value) -> World {
     world
 }
 
-fn lab(params: &Value) -> World {
-    lab_with_schema(9, params)
-}
-
 impl World {
-    /// Gives the site's own bootenv `deb` these fields. Before schema 9 it becomes that of a pack like the built-in ones.
+    /// Gives the site's own bootenv `deb` these fields.
     fn declare_installer(&mut self, mut bootenv: Value) {
         bootenv["name"] = "deb".into();
         bootenv["kernel"] = "k".into();
         bootenv["installs"] = true.into();
-        if self.state.supports(Feature::DiskStates) {
-            return self.put("bootenv", bootenv);
-        }
-        self.run(Command::Delete {
-            kind: ObjectKind::Bootenv,
-            key: "deb".into(),
-        });
-        self.put("content", json!({"name": "common", "version": "1"}));
-        self.put(
-            "content",
-            json!({"name": "deb", "version": "1", "requires": ["common"],
-                "templates": [{"name": "deb/checks", "contents": "\n"}],
-                "bootenvs": [{"name": "deb", "kernel": "k", "installs": true, "checks": "deb/checks"}]}),
-        );
+        self.put("bootenv", bootenv);
     }
 
     fn report_disks(&mut self, serials: &[&str]) {
@@ -169,7 +151,7 @@ fn a_volume_that_the_layout_keeps_is_not_deleted() {
 
 #[test]
 fn a_volume_is_kept_also_if_no_install_has_recorded_it() {
-    let mut world = site_with_schema(9, 2);
+    let mut world = site(2);
     world.put(
         "param",
         json!({"name": "install-storage", "schema": {"format": "storage-layout"}}),
@@ -285,20 +267,13 @@ fn an_installer_that_does_not_take_the_chosen_disks_may_have_written_any() {
 }
 
 #[test]
-fn a_pool_of_schema_8_with_an_own_installer_goes_on_until_the_site_says_that_it_ignores_the_param()
-{
+fn a_pool_with_an_own_installer_goes_on_until_the_site_says_that_it_ignores_the_param() {
     for ignores in [false, true] {
         let params = json!({"install-disk": {"serial": "DISK1"}, "erase-disks": ["DISK1"]});
-        let mut world = lab_with_schema(8, &params);
-        world.run(delete(ObjectKind::Content, "deb"));
-        world.put(
-            "bootenv",
-            json!({"name": "deb", "kernel": "k", "installs": true}),
-        );
+        let mut world = lab(&params);
+        world.declare_installer(json!({}));
         world.run(claim("a", 1));
         world.install_with_agent();
-        world.run(Command::UpdateMember(Box::new(member(1, 9))));
-        world.run(Command::RaiseSchema { to: 9 });
         let [errors, warnings] = world.install_findings();
         assert_eq!(errors, "");
         has(&warnings, "takes_install_disk: true");
@@ -477,33 +452,4 @@ fn a_pending_install_cannot_get_the_mac_of_an_installed_machine() {
     world.run(world.install_order("m2"));
     world.run(world.changed("m1", json!({"macs": [mac(7)]})));
     world.refuses(to_second, "would erase that OS");
-}
-
-#[test]
-fn finalizing_moves_an_os_to_its_disks_and_lets_a_running_release_erase_them() {
-    let mut world = lab_with_schema(8, &json!({"install-disk": {"serial": "DISK1"}}));
-    let finalize = |world: &mut World| {
-        world.run(Command::UpdateMember(Box::new(member(1, 9))));
-        world.run(Command::RaiseSchema { to: 9 });
-        world.reload();
-    };
-    world.run_installer("m1", Status::Done);
-    world.run_installer("m2", Status::Done);
-    assert_eq!(world.disk_words(), "");
-    finalize(&mut world);
-    assert_eq!(world.disk_words(), "DISK1=os");
-    assert_eq!(
-        [world.status("m1"), world.status("m2")],
-        ["installed: deb"; 2]
-    );
-
-    let mut world = lab_with_schema(8, &json!({"install-disk": {"serial": "DISK1"}}));
-    world.report_disks(&["DISK1", "DATA"]);
-    world.run(claim("a", 1));
-    world.install_with_agent();
-    world.run(release("a"));
-    finalize(&mut world);
-    world.succeed("m1");
-    assert_eq!(world.pool_phases(), "free -");
-    has(world.status("m1"), "erased: ");
 }
