@@ -19,6 +19,7 @@ mod recovery;
 mod rights;
 mod rolling;
 mod scheduler;
+mod schema_10;
 mod steps;
 mod time;
 mod transitions;
