@@ -57,7 +57,7 @@ pub enum Mutant {
     ScriptToAnyAgent,
     /// A node without a quorum lets the next machine begin.
     PlaceWithoutQuorum,
-    /// A step with `on` splits the place that it is in, as before schema 6.
+    /// A step with `on` splits the place that it is in.
     OnSplitsPlace,
     /// A node searches free machines in what it has applied, writes the claim, and names those that it has found.
     SearchThenClaim,

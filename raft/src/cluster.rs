@@ -18,7 +18,7 @@ use bytes::Bytes;
 use muster_storage::backup::Header;
 use muster_storage::model::Lease;
 use muster_storage::{
-    Actor, Command, Feature, NodeId, Outcome, Proposal, RequestId, Revision, State, Timestamp,
+    Actor, Command, NodeId, Outcome, Proposal, RequestId, Revision, State, Timestamp,
 };
 use tokio::sync::{OnceCell, broadcast, watch};
 use uuid::Uuid;
@@ -82,11 +82,6 @@ impl Cluster {
     /// Reads this node's state as it is. `f` must be short: entries wait for it.
     pub fn read<T>(&self, f: impl FnOnce(&State) -> T) -> T {
         self.parts.node.memory.read(f)
-    }
-
-    /// Whether the schema of the cluster has a feature.
-    pub fn supports(&self, feature: Feature) -> bool {
-        self.read(|state| state.supports(feature))
     }
 
     /// Reads this node's state when it has everything that was committed before the call.
@@ -284,10 +279,6 @@ impl Cluster {
     /// Removes a node, by name or number, for good.
     pub async fn remove(&self, node: &str, author: impl Into<Author>) -> Result<(), Error> {
         let id = self.find(node)?;
-        if !self.is_leader() {
-            // A leader of 0.6.0 does not check this.
-            self.parts.membership.check_files_stay(id.0).await?;
-        }
         let change = Change::Remove(id.0);
         self.parts.membership.request(change, author.into()).await
     }

@@ -47,7 +47,7 @@ impl Copies {
         }
     }
 
-    /// Checks a caller that listens at `address`. Older versions do not say that.
+    /// Checks a caller that listens at `address`.
     pub fn check(&self, from: u64, address: Option<SocketAddr>) -> Result<(), Status> {
         let node = &self.node;
         let (Some(copy), Some(recorded)) = (address, recorded(node, from)) else {

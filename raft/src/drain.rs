@@ -11,7 +11,6 @@ use std::time::Duration;
 use muster_storage::NodeId;
 use tokio::sync::{Mutex, oneshot};
 use tokio::time::Instant;
-use tonic::Code;
 
 use crate::Error;
 use crate::health::{BrokenPath, Paths, health_of_peer};
@@ -19,7 +18,7 @@ use crate::leadership::Leadership;
 use crate::node::{Node, View};
 use crate::outage::{Outages, can_write};
 use crate::peer::PeerClient;
-use crate::requests::{self, Hints};
+use crate::requests;
 use crate::wire::proto;
 
 /// How many running transfers would be lost if the node stopped. Clones share it.
@@ -60,15 +59,9 @@ const FAILING: Duration = Duration::from_secs(2);
 /// How long a drain waits for peers that are live, but not healthy. One that has just started needs a moment.
 const RECOVERING: Duration = Duration::from_secs(2);
 
-const HINTS: Hints = Hints {
-    not_live: ", so there is nothing to drain",
-    old_version: "cannot be drained through another node; ask it directly with --endpoint",
-};
+const NOT_LIVE: &str = ", so there is nothing to drain";
 
-const END_HINTS: Hints = Hints {
-    not_live: "; it is no longer drained when it has been started again",
-    old_version: "cannot end a drain; restart it",
-};
+const NOT_LIVE_AT_END: &str = "; it is no longer drained when it has been started again";
 
 /// Makes this node ready to be stopped, and knows what would be lost by that.
 pub struct Drain {
@@ -107,7 +100,7 @@ impl Drain {
     /// Drains a node, this one or another.
     pub async fn request(&self, to: NodeId) -> Result<(), Error> {
         let ask = |mut peer: PeerClient| async move { peer.drain(proto::DrainRequest {}).await };
-        requests::send(&self.node, to, &HINTS, self.carry_out(), ask).await
+        requests::send(&self.node, to, NOT_LIVE, self.carry_out(), ask).await
     }
 
     /// Answers a peer that wants this node drained.
@@ -119,7 +112,7 @@ impl Drain {
     pub async fn request_end(&self, to: NodeId) -> Result<(), Error> {
         let ask =
             |mut peer: PeerClient| async move { peer.end_drain(proto::EndDrainRequest {}).await };
-        requests::send(&self.node, to, &END_HINTS, self.end(), ask).await
+        requests::send(&self.node, to, NOT_LIVE_AT_END, self.end(), ask).await
     }
 
     /// Answers a peer that wants the drain of this node ended.
@@ -275,8 +268,6 @@ impl Drain {
                      been restarted, or run `muster cluster drain {name} --end`"
                 ))),
                 Ok(Ok(_)) => Ok(()),
-                // Of a version that cannot say so.
-                Ok(Err(status)) if status.code() == Code::Unimplemented => Ok(()),
                 // It is gone by now.
                 _ if !node.peers.is_live(id) => Ok(()),
                 _ => Err(Error::Refused(format!(

@@ -100,7 +100,6 @@ impl Heartbeats {
         let ended = ended_leader(node).unwrap_or(0);
         let view = node.exact_view();
         let vouch = self.sources.promises.vouch_lately();
-        let plain = node.memory.read_unless_busy(|state| vouch.plain(state));
         let status = proto::Status {
             revision: progress.revision.0,
             applied: progress.applied,
@@ -116,7 +115,6 @@ impl Heartbeats {
             draining: *node.draining.borrow(),
             ended,
             transfers: Some(self.sources.drain.transfers.running()),
-            vouched: Some(plain.unwrap_or_default().0),
             vouch: Some(vouch.message()),
             holdings: Some(self.sources.artifacts.mark()),
             address: node.options.peer_address().to_string(),

@@ -13,8 +13,11 @@ use x509_parser::extensions::GeneralName;
 use crate::Error;
 use crate::tls::Sealers;
 
-/// Where a recovery prepares what is to be put in place.
+/// Where a recovery or a migration prepares what is to be put in place.
 pub const RECOVERED: &str = "recovered";
+
+/// The name of the directory with the stores from before a migration, before their schema.
+pub const BEFORE_MIGRATION: &str = "before-migration-";
 
 /// Where a restore prepares the node, until all of it is checked and written.
 pub const RESTORING: &str = "restoring";
@@ -84,7 +87,7 @@ impl Files {
         &self.dir
     }
 
-    /// The directory into which an interrupted recovery moves the old data.
+    /// The directory into which an interrupted recovery or migration moves the old data.
     pub fn interrupted_recovery(dir: &Path) -> Result<Option<String>, Error> {
         let prepared = Self::at(&dir.join(RECOVERED));
         let name = prepared.read("aside")?;
@@ -98,11 +101,7 @@ impl Files {
 
     /// Who this node is, if it is in a cluster.
     pub fn identity(&self) -> Result<Option<Identity>, Error> {
-        if Self::interrupted_recovery(&self.dir)?.is_some() {
-            return Err(Error::Refused(
-                "the recovery of this node was interrupted; run `muster node recover` again".into(),
-            ));
-        }
+        self.check_no_swap()?;
         let Some(text) = self.read(IDENTITY_FILE)? else {
             self.check_no_restore()?;
             if self.dir.join("log").exists() {
@@ -113,6 +112,19 @@ impl Files {
         serde_json::from_slice(&text)
             .map(Some)
             .map_err(|error| self.bad(IDENTITY_FILE, error))
+    }
+
+    /// Fails if a recovery or a migration was interrupted. A start finishes a migration that leaves the identity as it is.
+    fn check_no_swap(&self) -> Result<(), Error> {
+        let changes_identity = self.dir.join(RECOVERED).join(IDENTITY_FILE).exists();
+        let (what, command) = match Self::interrupted_recovery(&self.dir)? {
+            Some(aside) if !aside.starts_with(BEFORE_MIGRATION) => ("recovery", "recover"),
+            Some(_) if changes_identity => ("migration", "migrate"),
+            _ => return Ok(()),
+        };
+        Err(Error::Refused(format!(
+            "the {what} of this node was interrupted; run `muster node {command}` again"
+        )))
     }
 
     /// Fails if a restore has begun here, and has not ended.

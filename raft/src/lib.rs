@@ -62,10 +62,12 @@ mod questions;
 mod requests;
 mod superseded;
 
-// Backups, and new clusters that are made of the data of old ones.
+// Backups, migrations, and new clusters that are made of the data of old ones.
 mod backup;
+mod migration;
 mod recover;
 mod refound;
+mod swap;
 
 // The parts put together.
 mod agent_actions;
@@ -91,6 +93,7 @@ pub use identity::{belongs_to_cluster, certified_address, out_of_service};
 pub use keyring::{Digester, Keyring, Purpose};
 pub use latency::Latency;
 pub use lease_promises::{Hold, Keeper, VouchedByAll};
+pub use migration::{Migrated, MigrationConsent, migrate};
 pub use muster_storage::backup::{ArtifactNote, Header};
 pub use muster_storage::state::Gone;
 pub use node::{ForeignCaller, Health, HealthState};

@@ -4,7 +4,7 @@ use std::net::IpAddr;
 use std::path::PathBuf;
 
 use muster_storage::model::{Member, Sha256};
-use muster_storage::{Feature, NodeId, schema};
+use muster_storage::{NodeId, schema};
 use openraft::{Config, SnapshotPolicy};
 use uuid::Uuid;
 
@@ -110,14 +110,6 @@ impl Options {
         (self.advertise, self.peer_port).into()
     }
 
-    /// The oldest schema in which the node can take part. An older leader would take a witness for a server.
-    pub(crate) fn min_schema(&self) -> u16 {
-        match self.witness {
-            true => Feature::Rooms.schema(),
-            false => schema::OLDEST,
-        }
-    }
-
     /// The member record of the node, without its room and what its services add to it.
     pub(crate) fn member(&self, id: NodeId, key_hash: Sha256) -> Member {
         Member {
@@ -128,7 +120,7 @@ impl Options {
             api_port: self.api_port,
             boot_port: self.boot_port,
             version: self.version.clone(),
-            min_schema: self.min_schema(),
+            min_schema: schema::OLDEST,
             max_schema: schema::CURRENT,
             key_hash,
             identifiers: Vec::new(),

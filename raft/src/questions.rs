@@ -11,13 +11,10 @@ use parking_lot::Mutex;
 use crate::Error;
 use crate::node::Node;
 use crate::peer::Link;
-use crate::requests::{Hints, reach};
+use crate::requests::reach;
 use crate::wire::proto::{AskReply, AskRequest};
 
-const HINTS: Hints = Hints {
-    not_live: "; see `muster cluster status`",
-    old_version: "cannot answer this; upgrade it",
-};
+const NOT_LIVE: &str = "; see `muster cluster status`";
 
 /// Answers questions of peers; else says why not, in words for people.
 pub type Answerer =
@@ -50,7 +47,7 @@ impl Questions {
             return self.answer(question).await.map_err(Error::Refused);
         }
         let ask = |mut link: Link| async move { link.bulk.ask(AskRequest { question }).await };
-        let (name, AskReply { answer, problem }) = reach(&self.node, to, &HINTS, ask).await?;
+        let (name, AskReply { answer, problem }) = reach(&self.node, to, NOT_LIVE, ask).await?;
         match problem.is_empty() {
             true => Ok(answer),
             false => Err(Error::Refused(format!("node `{name}` refused: {problem}"))),

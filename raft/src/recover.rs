@@ -6,35 +6,19 @@
 
 mod owner;
 
-use std::fs::{self, File};
-use std::io;
 use std::path::{Path, PathBuf};
 
 use muster_storage::model::Member;
 use muster_storage::{Revision, State, Timestamp};
 use uuid::Uuid;
 
-use crate::identity::{Files, Identity, RECOVERED};
-use crate::refound::{NewMember, Refounded, refound, write_rows};
-use crate::store::Inspection;
+use crate::identity::{Files, Identity};
+use crate::refound::{NewMember, Occasion, Refounded, refound, write_rows};
+use crate::store::{Inspection, Unapplied};
 use crate::tls::{KeySuccession, NodeKey, RecoveryClaim};
 use crate::wire::proto::Recovery;
-use crate::{Error, recoveries};
-use owner::OwnerKeeper;
-
-/// The files and directories of a node, in the order in which they are moved aside. Without the
-/// first one, the directory does not belong to a node any more.
-pub const PARTS: [&str; 9] = [
-    "node.json",
-    "log",
-    "state",
-    "snapshots",
-    "keyring",
-    "node.key",
-    "node.crt",
-    "succession",
-    "diverged",
-];
+use crate::{Error, recoveries, swap};
+pub use owner::OwnerKeeper;
 
 /// A stopped node that is to go on alone.
 pub struct Survivor {
@@ -42,6 +26,7 @@ pub struct Survivor {
     identity: Identity,
     inspection: Inspection,
     state: State,
+    refused: Vec<String>,
     member: Member,
     /// Dropped last, when the stores are closed.
     _owner: OwnerKeeper,
@@ -62,6 +47,8 @@ pub struct Loss {
     pub at: Timestamp,
     /// The members that are given up.
     pub given_up: Vec<Member>,
+    /// The writes of an older schema that only its log has, and that the present rules refuse.
+    pub refused: Vec<String>,
     /// Whether it still has its key, with which it can make those members stop.
     pub can_stop_others: bool,
     /// Whether it is a witness, and so has no artifacts.
@@ -80,7 +67,7 @@ impl Survivor {
         let identity = files.identity()?.filter(|identity| identity.complete);
         let identity = identity.ok_or_else(|| Error::NoCluster(dir.to_owned()))?;
         let inspection = Inspection::open_in_place(dir)?;
-        let state = inspection.replay(|_, _| Ok::<_, Error>(()))?;
+        let Unapplied { state, refused, .. } = inspection.apply_unapplied()?;
         let own = state.member(muster_storage::NodeId(identity.node_id));
         let member = own.cloned().ok_or_else(|| {
             Error::Refused(
@@ -93,6 +80,7 @@ impl Survivor {
             identity,
             inspection,
             state,
+            refused,
             member,
             _owner: owner,
         })
@@ -109,14 +97,10 @@ impl Survivor {
             revision: self.state.revision(),
             at: self.state.time(),
             given_up: others.cloned().collect(),
-            can_stop_others: self.key().is_some(),
+            refused: self.refused.clone(),
+            can_stop_others: node_key(&self.files).is_some(),
             is_witness: self.member.witness,
         })
-    }
-
-    /// None if the key is lost. That must not prevent the recovery.
-    fn key(&self) -> Option<NodeKey> {
-        NodeKey::from_pem(&self.files.node_key().ok()??).ok()
     }
 
     /// Makes the directory a new cluster of this node alone. The old data is put aside below it, in
@@ -125,33 +109,49 @@ impl Survivor {
     /// # Errors
     /// When the disk fails: the node then does not start before this was done again.
     pub fn recover(self) -> Result<(Refounded, PathBuf), Error> {
-        let dir = self.files.dir().to_owned();
         let (_, last) = self.inspection.last()?;
-        let cluster = self
-            .state
-            .cluster()
-            .ok_or_else(|| Error::NoCluster(dir.clone()))?;
-        let keyring = self.files.sealers()?.opening(cluster)?;
-        let prepared = dir.join(RECOVERED);
-        let doing = || Error::io(format!("cannot prepare {}", prepared.display()));
-        if prepared.exists() {
-            fs::remove_dir_all(&prepared).map_err(doing())?;
-        }
-        let key = self.key();
-        let member = NewMember::like(&self.member);
-        write_rows(&prepared, &self.state)?;
-        let refounded = refound(&prepared, self.state, last, &keyring, member, Vec::new())?;
-        if let Some(key) = key {
-            store_proof(&self.files, &self.identity, &key, refounded.cluster_id)?;
-        }
+        let (files, identity, occasion) = (&self.files, &self.identity, Occasion::Loss(Vec::new()));
+        let refounded =
+            prepare_new_cluster(files, identity, &self.member, self.state, last, occasion)?;
         drop(self.inspection);
-        let aside = format!("before-recovery-{}", self.identity.cluster_id);
-        // From here on, no node can start in this directory until the recovery is complete.
-        Files::open(&prepared)?.set_aside(&aside)?;
-        let aside = dir.join(aside);
-        swap(&dir, &aside)?;
-        Ok((refounded, aside))
+        let aside = format!("before-recovery-{}", identity.cluster_id);
+        Ok((refounded, swap::commit(files.dir(), &aside)?))
     }
+}
+
+/// Prepares, for [`swap::commit`], a new cluster of one member of an old one. `last` is the last entry of its state.
+pub fn prepare_new_cluster(
+    files: &Files,
+    identity: &Identity,
+    member: &Member,
+    state: State,
+    last: u64,
+    occasion: Occasion,
+) -> Result<Refounded, Error> {
+    let dir = files.dir();
+    let cluster = state
+        .cluster()
+        .ok_or_else(|| Error::NoCluster(dir.to_owned()))?;
+    let keyring = files.sealers()?.opening(cluster)?;
+    let prepared = swap::begin(dir)?;
+    write_rows(&prepared, &state)?;
+    let refounded = refound(
+        &prepared,
+        state,
+        last,
+        &keyring,
+        NewMember::like(member),
+        occasion,
+    )?;
+    if let Some(key) = node_key(files) {
+        store_proof(files, identity, &key, refounded.cluster_id)?;
+    }
+    Ok(refounded)
+}
+
+/// None if the key is lost. That must not prevent the recovery.
+fn node_key(files: &Files) -> Option<NodeKey> {
+    NodeKey::from_pem(&files.node_key().ok()??).ok()
 }
 
 /// Signs, with the key of the old member, that it was recovered into a new cluster.
@@ -205,42 +205,8 @@ fn resume_swap(dir: &Path) -> Result<(), Error> {
     let Some(aside) = Files::interrupted_recovery(dir)? else {
         return Ok(());
     };
-    swap(dir, &dir.join(aside))?;
+    swap::finish(dir, &aside)?;
     Err(Error::Refused(
         "the interrupted recovery is complete now; start the node".to_owned(),
     ))
-}
-
-/// Puts the old parts aside and the prepared ones in their place. Done again, it goes on where it
-/// was interrupted: what is still prepared has not been put in place.
-fn swap(dir: &Path, aside: &Path) -> Result<(), Error> {
-    let prepared = dir.join(RECOVERED);
-    let swap = || -> io::Result<()> {
-        fs::create_dir_all(aside)?;
-        for part in PARTS {
-            let old = dir.join(part);
-            if old.exists() && (prepared.join(part).exists() || part == "diverged") {
-                fs::rename(&old, aside.join(part))?;
-                sync(dir)?;
-            }
-        }
-        sync(aside)?;
-        for part in PARTS.iter().rev() {
-            let new = prepared.join(part);
-            if new.exists() {
-                fs::rename(&new, dir.join(part))?;
-                sync(dir)?;
-            }
-        }
-        fs::remove_dir_all(&prepared)?;
-        sync(dir)
-    };
-    swap().map_err(Error::io(format!(
-        "cannot move {} into place",
-        prepared.display()
-    )))
-}
-
-fn sync(dir: &Path) -> io::Result<()> {
-    File::open(dir)?.sync_all()
 }

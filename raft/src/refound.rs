@@ -11,8 +11,8 @@ use muster_storage::journal::Origin;
 use muster_storage::model::{Member, Sha256};
 use muster_storage::state::PendingAction;
 use muster_storage::{
-    Actor, Command, Effect, Entry, Feature, NodeId, Proposal, RequestId, Revision, State,
-    Timestamp, schema,
+    Actor, Command, Entry, NodeId, Proposal, Rejection, RequestId, Revision, State, Timestamp,
+    schema,
 };
 use prost::Message;
 use uuid::Uuid;
@@ -81,6 +81,14 @@ impl NewMember {
     }
 }
 
+/// Why a new cluster is made.
+pub enum Occasion {
+    /// The old one is lost, perhaps with its last writes. The new one is paused, and begins with these commands.
+    Loss(Vec<Command>),
+    /// The old one is too old for this version. Nothing is lost, so all work goes on.
+    Migration,
+}
+
 /// Writes all rows of a state into `dir`, which has none.
 pub fn write_rows(dir: &Path, state: &State) -> Result<(), Error> {
     let doing = || Error::io(format!("cannot write to {}", dir.display()));
@@ -94,14 +102,14 @@ pub fn write_rows(dir: &Path, state: &State) -> Result<(), Error> {
 }
 
 /// Writes a new cluster into `dir`, which has only the rows of `state`: that state, whose last entry is `last`, and the
-/// authority, whose key `keyring` opens. `changes` are applied in the same entry.
+/// authority, whose key `keyring` opens.
 pub fn refound(
     dir: &Path,
     mut state: State,
     last: u64,
     keyring: &Sealer,
     NewMember(member): NewMember,
-    changes: Vec<Command>,
+    occasion: Occasion,
 ) -> Result<Refounded, Error> {
     let corrupt = |what: String| Error::Corrupt(what);
     let cluster = state.cluster().cloned();
@@ -119,7 +127,7 @@ pub fn refound(
         login,
         ..Origin::default()
     };
-    let command = Command::Refound(Box::new(Refounding {
+    let refounding = Refounding {
         cluster_id,
         ca_key_sealed: authority.sealed_key(&sealer, cluster_id)?,
         next_ca_key_sealed: Authority::open_next(&cluster, keyring)?
@@ -132,13 +140,8 @@ pub fn refound(
             key_hash: key.hash(),
             ..member
         },
-    }));
-    let member = apply(
-        &mut state,
-        index,
-        &origin,
-        changes.into_iter().chain([command]),
-    )?;
+    };
+    let member = apply(&mut state, index, origin, refounding, occasion)?;
     let files = Files::open(dir)?;
     let identity = Identity {
         cluster_id,
@@ -146,7 +149,7 @@ pub fn refound(
         complete: true,
         has_log: true,
     };
-    write_stores(dir, &mut state, index, &identity, &member)?;
+    write_stores(dir, &mut state, (TERM, index), &identity, &member)?;
     let names = Names {
         cluster: cluster_id,
         node: member.id.0,
@@ -169,51 +172,55 @@ pub fn refound(
     })
 }
 
-/// Makes the state a new cluster's, by the last of the commands. Returns its member as it is recorded.
+/// Makes the state a new cluster's. Returns its member as it is recorded.
 fn apply(
     state: &mut State,
     index: u64,
-    origin: &Origin,
-    commands: impl Iterator<Item = Command>,
+    origin: Origin,
+    refounding: Refounding,
+    occasion: Occasion,
 ) -> Result<Member, Error> {
-    let proposals = commands.map(|command| Proposal {
-        origin: state
-            .supports(Feature::Roles)
-            .then(|| Box::new(origin.clone())),
-        ..Proposal::new(
-            RequestId(Uuid::new_v4()),
-            Actor("node:recovery".to_owned()),
-            command,
-        )
-    });
-    let entry = Entry {
-        at: Timestamp(Host::Real.wall().saturating_add(state.time_set_back())),
-        proposals: proposals.collect(),
-    };
-    let mut member = None;
-    for (outcome, _) in state.apply(Revision::new(index, 0), &entry) {
-        let effect = outcome
-            .result
-            .map_err(|it| Error::Refused(it.to_string()))?;
-        if let Effect::Member(id) = effect {
-            member = state.member(id).cloned();
+    let revision = Revision::new(index, 0);
+    let at = Timestamp(Host::Real.wall().saturating_add(state.time_set_back()));
+    let refused = |rejection: Rejection| Error::Refused(rejection.to_string());
+    match occasion {
+        Occasion::Migration => {
+            state
+                .refound_migrated(revision, at, origin, refounding)
+                .map_err(refused)?;
+        }
+        Occasion::Loss(mut commands) => {
+            commands.push(Command::Refound(Box::new(refounding)));
+            let proposals = commands.into_iter().map(|command| Proposal {
+                origin: Some(Box::new(origin.clone())),
+                ..Proposal::new(
+                    RequestId(Uuid::new_v4()),
+                    Actor("node:recovery".to_owned()),
+                    command,
+                )
+            });
+            let proposals = proposals.collect();
+            for (outcome, _) in state.apply(revision, &Entry { at, proposals }) {
+                outcome.result.map_err(refused)?;
+            }
         }
     }
+    let member = state.members().next().cloned();
     member.ok_or_else(|| Error::Corrupt("the new cluster has no member".to_owned()))
 }
 
 /// Log, rows and snapshot as they are when everything through `index` has been applied and purged,
 /// and the member votes alone.
-fn write_stores(
+pub fn write_stores(
     dir: &Path,
     state: &mut State,
-    index: u64,
+    (term, index): (u64, u64),
     identity: &Identity,
     member: &Member,
 ) -> Result<(), Error> {
     let doing = || Error::io(format!("cannot write to {}", dir.display()));
     let id = LogId::from(proto::LogId {
-        term: TERM,
+        term,
         node: identity.node_id,
         index,
     });
@@ -242,7 +249,7 @@ fn write_stores(
         // A node that joins is given the snapshot: the log has nothing for it.
         Snapshot::build(&*engine.rows, &dir.join("snapshots"))?;
         claim(&*engine.log, &identity.mark(), false)?;
-        let vote = proto::Vote::from(&Vote::new_committed(TERM, identity.node_id));
+        let vote = proto::Vote::from(&Vote::new_committed(term, identity.node_id));
         engine.log.set_note(note::VOTE, &vote.encode_to_vec())?;
         engine.log.set_note(note::COMMITTED, &applied)?;
         engine.log.purge(index, (note::PURGED, &applied))?;

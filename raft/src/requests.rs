@@ -15,19 +15,11 @@ use crate::wire::proto::{ActionReply, Cause};
 /// commit a write, or to look at a disk and listen on links.
 const DEADLINE: Duration = Duration::from_secs(10);
 
-/// The ends of the messages for a node that cannot answer.
-pub struct Hints {
-    /// After "is not live".
-    pub not_live: &'static str,
-    /// After "runs a version that".
-    pub old_version: &'static str,
-}
-
 /// Has a node carry out a request about itself: this node does it, another node is asked to.
 pub async fn send<F: Future<Output = Result<Response<ActionReply>, Status>>>(
     node: &Node,
     to: NodeId,
-    hints: &Hints,
+    if_not_live: &str,
     carry_out: impl Future<Output = Result<(), Error>>,
     ask: impl FnOnce(PeerClient) -> F,
 ) -> Result<(), Error> {
@@ -35,15 +27,16 @@ pub async fn send<F: Future<Output = Result<Response<ActionReply>, Status>>>(
     if to == node.id {
         return carry_out.await;
     }
-    let (_, ActionReply { problem, cause }) = reach(node, to, hints, |link| ask(link.fast)).await?;
+    let (_, ActionReply { problem, cause }) =
+        reach(node, to, if_not_live, |link| ask(link.fast)).await?;
     decode(cause, problem)
 }
 
-/// Asks another node something: its name, and its answer.
+/// Asks another node something: its name, and its answer. `if_not_live` ends the message for a node that is not live.
 pub async fn reach<T, F: Future<Output = Result<Response<T>, Status>>>(
     node: &Node,
     to: NodeId,
-    hints: &Hints,
+    if_not_live: &str,
     ask: impl FnOnce(Link) -> F,
 ) -> Result<(String, T), Error> {
     let name = node
@@ -52,24 +45,21 @@ pub async fn reach<T, F: Future<Output = Result<Response<T>, Status>>>(
         .ok_or_else(|| Error::NoSuchNode(to.to_string()))?;
     if !node.peers.is_live(to.0) {
         return Err(Error::Refused(format!(
-            "node `{name}` is not live{}",
-            hints.not_live
+            "node `{name}` is not live{if_not_live}"
         )));
     }
     let asked = ask(node.links.to(to.0)?);
     match tokio::time::timeout(DEADLINE + node.latency().for_election(), asked).await {
         Ok(Ok(answer)) => Ok((name, answer.into_inner())),
-        Ok(Err(status)) => Err(Error::Refused(no_answer(&name, hints, &status))),
+        Ok(Err(status)) => Err(Error::Refused(no_answer(&name, &status))),
         Err(_) => Err(Error::Timeout),
     }
 }
 
 /// Tells the user why a node has not answered.
-pub fn no_answer(name: &str, hints: &Hints, status: &Status) -> String {
+pub fn no_answer(name: &str, status: &Status) -> String {
     match status.code() {
-        Code::Unimplemented => {
-            format!("node `{name}` runs a version that {}", hints.old_version)
-        }
+        Code::Unimplemented => format!("node `{name}` is too old for this; upgrade it first"),
         _ => format!("node `{name}` did not answer: {}", root_cause(status)),
     }
 }

@@ -45,7 +45,7 @@ pub async fn stop_on_proof(
     };
     let successor = match claim.is_bound_to(&proof, shown.key_hash()) {
         true => proof.new_cluster.parse().ok(),
-        // A proof of 0.7.0 has no binding. Without the CA, it could be the replay of a drill's.
+        // A stored proof may have no binding. Without the CA, it could be the replay of a drill's.
         false => trusted_cluster.filter(|_| trust.has_issued(&shown)),
     };
     let Some(successor) = successor.filter(|successor| !is_overruled(node, *successor)) else {

@@ -1,50 +1,65 @@
-//! Limits the size of the log in bytes. openraft only counts entries, and an entry may be large.
+//! Shortens the log: when it has grown too large, and when the rules have changed. openraft only counts entries.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use openraft::async_runtime::watch::WatchReceiver;
+use openraft::errors::Fatal;
 
 use crate::node::Node;
 use crate::store::Size;
+use crate::types::TypeConfig;
 
 const LOOK: Duration = Duration::from_secs(1);
 /// For a snapshot to be made.
 const PATIENCE: Duration = Duration::from_secs(600);
 
-/// Makes a snapshot and shortens the log whenever it has grown by the limit.
+/// Makes a snapshot and shortens the log whenever it has grown by the limit, or has entries that other rules have decided.
 pub async fn run(node: Arc<Node>, size: Arc<Size>) {
     let limit = node.options.limits.bytes;
+    let mut cut = node.log.purged();
     loop {
-        // Before the first look, so that the metric is there from the beginning.
         metrics::gauge!("muster_raft_log_grown_bytes").set(size.bytes() as f64);
-        tokio::time::sleep(LOOK).await;
-        if size.bytes() < limit {
-            continue;
-        }
-        let keep = size.entries_in(limit / 4);
-        let applied = node.progress.borrow().applied;
-        if node.raft.trigger().snapshot().await.is_err() {
-            return;
-        }
-        let made = async {
-            let mut metrics = node.raft.metrics();
-            loop {
-                let snapshot = metrics.borrow_watched().snapshot.map_or(0, |id| id.index());
-                if snapshot >= applied || metrics.changed().await.is_err() {
-                    return;
+        let (applied, rules_changed) =
+            (node.progress.borrow().applied, node.memory.rules_changed());
+        let is_full = size.bytes() >= limit;
+        if is_full || rules_changed > cut && rules_changed <= applied {
+            let kept = if is_full {
+                size.entries_in(limit / 4)
+            } else {
+                applied
+            };
+            let through = applied.saturating_sub(kept).max(rules_changed.min(applied));
+            match snapshot(&node, applied).await {
+                Ok(true) => {
+                    size.reset();
+                    cut = cut.max(through);
+                    tracing::info!(index = through, "shortening the log");
+                    if through > 0 && node.raft.trigger().purge_log(through).await.is_err() {
+                        return;
+                    }
                 }
+                Ok(false) => {
+                    tracing::warn!("the snapshot that is needed to shorten the log is taking long")
+                }
+                Err(_) => return,
             }
-        };
-        if tokio::time::timeout(PATIENCE, made).await.is_err() {
-            tracing::warn!("the snapshot that is needed to shorten the log is taking long");
-            continue;
         }
-        size.reset();
-        let cut = applied.saturating_sub(keep);
-        tracing::info!(index = cut, "shortening the log");
-        if cut > 0 && node.raft.trigger().purge_log(cut).await.is_err() {
-            return;
-        }
+        tokio::time::sleep(LOOK).await;
     }
+}
+
+/// Makes a snapshot that has the entry `applied`. Returns whether it was made in time.
+async fn snapshot(node: &Node, applied: u64) -> Result<bool, Fatal<TypeConfig>> {
+    node.raft.trigger().snapshot().await?;
+    let made = async {
+        let mut metrics = node.raft.metrics();
+        loop {
+            let snapshot = metrics.borrow_watched().snapshot.map_or(0, |id| id.index());
+            if snapshot >= applied || metrics.changed().await.is_err() {
+                return;
+            }
+        }
+    };
+    Ok(tokio::time::timeout(PATIENCE, made).await.is_ok())
 }

@@ -46,9 +46,6 @@ pub fn local(node: &Node, resource: &str) -> Result<(u64, Vec<Value>)> {
     }
 }
 
-/// Fields of leases that 0.1.0 does not show. The digests still compare them.
-const NOT_SHOWN_BY_ALL: [&str; 2] = ["held_until", "free"];
-
 /// Bound leases by address, as (MAC, client id), as one node has them.
 pub fn bound(node: &Node) -> Result<BTreeMap<Ipv4Addr, (Value, Value)>> {
     let (_, leases) = local(node, "leases")?;
@@ -76,10 +73,7 @@ pub fn same_everywhere(cluster: &Cluster) -> Result<()> {
     agree(cluster, "all objects", |node| {
         let lists = RESOURCES.map(|resource| local(node, resource));
         let lists = lists.into_iter().collect::<Result<Vec<_>>>()?;
-        let (revisions, mut lists): (Vec<u64>, Vec<Vec<Value>>) = lists.into_iter().unzip();
-        for object in lists.iter_mut().flatten().filter_map(Value::as_object_mut) {
-            object.retain(|field, _| !NOT_SHOWN_BY_ALL.contains(&field.as_str()));
-        }
+        let (revisions, lists): (Vec<u64>, Vec<Vec<Value>>) = lists.into_iter().unzip();
         Ok((revisions.into_iter().max(), lists))
     })?;
     one_owner_everywhere(cluster)

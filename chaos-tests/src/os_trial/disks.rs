@@ -12,7 +12,6 @@ use anyhow::{Context, Result, anyhow, ensure};
 use muster_model::layout::{
     FileSystem, GroupPlan, INSTALL_STORAGE, PartitionRole, StorageLayout, StoragePlan,
 };
-use muster_model::schema;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -214,7 +213,7 @@ fn read_layout(site: &InstallSite, file: &Path) -> Result<(Value, StoragePlan)> 
     // The group with `/` may leave its disks to `install-disk`. It gets as few as its RAID level allows.
     let plan_with = |count: usize| {
         let selectors = (0..count).map(|number| json!({"serial": format!("{SYSTEM}{number}")}));
-        layout.plan(Some(&selectors.collect()), schema::CURRENT)
+        layout.plan(Some(&selectors.collect()))
     };
     let plan = (1..=ARRAY_DISKS_LEAST).find_map(|count| plan_with(count).ok());
     let plan = plan.map_or_else(|| plan_with(1), Ok).map_err(refuse)?;
@@ -331,7 +330,7 @@ mod tests {
             .ok()
             .flatten()
             .context("no layout")?;
-        let plan = layout.plan(None, schema::CURRENT).ok().context("no plan")?;
+        let plan = layout.plan(None).ok().context("no plan")?;
         let folder = tempfile::tempdir()?;
         let disks = TrialDisks {
             folder: folder.path().to_owned(),

@@ -37,7 +37,7 @@ pub enum HostCommand {
     Serve(Box<ServeOptions>),
     /// Create a new cluster from a backup, in an empty data directory.
     Restore(RestoreOptions),
-    /// Check, print or recover the data of a stopped node.
+    /// Check, print, recover or migrate the data of a stopped node.
     #[command(subcommand)]
     Node(NodeCommand),
     /// Pause the parent process for a while.
@@ -80,7 +80,7 @@ impl RestoreOptions {
     }
 }
 
-/// `muster node`. It works on a stopped or copied data directory, and only `recover` and `reinstate` write to it.
+/// `muster node`. It works on a stopped or copied data directory, and only `recover`, `migrate` and `reinstate` write to it.
 #[derive(Debug, Subcommand)]
 pub enum NodeCommand {
     /// Check all data of the node for damage.
@@ -95,6 +95,18 @@ pub enum NodeCommand {
         /// Recover the node, although writes that the lost nodes acknowledged may be lost.
         #[arg(long)]
         i_know_writes_may_be_lost: bool,
+    },
+    /// Migrate data that is too old for this version.
+    ///
+    /// A cluster of one node does this by itself when it starts. Of a larger cluster, only the furthest node
+    /// migrates, and the others join it again. The old stores stay in the data directory.
+    Migrate {
+        /// Confirm that all nodes are stopped, and that none has a later log entry than this one.
+        #[arg(long)]
+        furthest: bool,
+        /// Go on without the listed writes that the present rules refuse, and the files that this node lacks.
+        #[arg(long)]
+        force: bool,
     },
     /// Let a node start again that has stopped because another member was recovered.
     ///

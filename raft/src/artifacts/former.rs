@@ -22,7 +22,7 @@ pub struct Former {
 }
 
 impl Former {
-    /// Reads those that were noted in `dir`. 0.4.0 noted none, and served all that are `public` by the state.
+    /// Reads those that were noted in `dir`. Where none were, as after a restore, all count that are `public` by the state.
     pub fn open(dir: &Path, public: impl FnOnce() -> BTreeSet<Sha256>) -> Self {
         let path = dir.join(FILE);
         let seen = match fs::read(&path) {

@@ -16,7 +16,7 @@ use super::check::Contents;
 use super::{Backup, seal};
 use crate::Error;
 use crate::identity::{Files, IDENTITY_FILE, RESTORING};
-use crate::refound::{NewMember, Refounded, refound};
+use crate::refound::{NewMember, Occasion, Refounded, refound};
 use crate::store::OpenStores;
 use crate::tls::Sealer;
 
@@ -68,10 +68,18 @@ fn prepare(
     node_name: &str,
     changes: impl FnOnce(&State) -> Vec<Command>,
 ) -> Result<Restored, Error> {
-    let (backup, state, keyring) = unpack(file, dir, passphrase)?;
-    let changes = changes(&state);
+    let (backup, mut state, keyring) = unpack(file, dir, passphrase)?;
+    state.migrate();
+    let occasion = Occasion::Loss(changes(&state));
     let member = NewMember::named(node_name);
-    let refounded = refound(dir, state, backup.header.applied, &keyring, member, changes)?;
+    let refounded = refound(
+        dir,
+        state,
+        backup.header.applied,
+        &keyring,
+        member,
+        occasion,
+    )?;
     let artifacts = backup.artifacts.into_iter();
     Ok(Restored {
         header: backup.header,

@@ -4,7 +4,7 @@ use futures::future::join_all;
 use muster_storage::command::KeyCommand;
 use muster_storage::model::Sha256;
 use muster_storage::state::ClusterIdentity;
-use muster_storage::{Command, Feature, NodeId, Revision, State};
+use muster_storage::{Command, NodeId, Revision, State};
 
 use super::Cluster;
 use crate::Error;
@@ -20,20 +20,15 @@ impl Cluster {
 
     /// Adds a key to the cluster's keyring, which seals everything from now on. Returns its number.
     ///
-    /// From schema 8 on, the members' key is replaced with it, so a node that was removed cannot open the new key.
+    /// The members' key is replaced with it, so a node that was removed cannot open the new key.
     pub async fn add_key(&self, author: impl Into<Author>) -> Result<u32, Error> {
         // A node that was removed a moment ago must get nothing.
         self.parts.reads.barrier().await?;
         let cluster = self.parts.secrets.identity()?;
         let sealer = self.parts.secrets.sealer(&cluster)?;
         let keyring = Keyring::open(&cluster, &sealer)?.with_new_key();
-        let command = if self.supports(Feature::KeyRotation) {
-            self.replacement(&cluster, &sealer, &keyring).await?.into()
-        } else {
-            let key = keyring.sealed(&sealer)?.pop();
-            Command::AddKey(key.ok_or_else(|| Error::Corrupt("a key is missing".into()))?)
-        };
-        self.change_keys(author.into(), command).await?;
+        let command = self.replacement(&cluster, &sealer, &keyring).await?;
+        self.change_keys(author.into(), command.into()).await?;
         keyring.newest_id()
     }
 
@@ -65,11 +60,6 @@ impl Cluster {
     /// Replaces the keyring, and then adds a second CA. Does nothing if there is one already.
     pub async fn begin_ca_rotation(&self, author: Author) -> Result<(), Error> {
         self.parts.reads.barrier().await?;
-        if !self.supports(Feature::KeyRotation) {
-            return Err(Error::Refused(
-                "the CA can be replaced only after the upgrade is finished; run `muster cluster finalize`".into(),
-            ));
-        }
         let secrets = &self.parts.secrets;
         if secrets.identity()?.next_ca.is_some() {
             return Ok(());
@@ -78,13 +68,11 @@ impl Cluster {
         let cluster = secrets.identity()?;
         let sealer = secrets.sealer(&cluster)?;
         let next = Authority::open(&cluster, &sealer)?.generate_successor(cluster.id)?;
-        let has_succession = self.supports(Feature::CaSuccession);
-        let succession = has_succession.then(|| next.succession().text());
         let command = KeyCommand::BeginCaRotation {
             generation: cluster.keyring_generation,
             pem: next.pem().to_owned(),
             key_sealed: next.sealed_key(&sealer, cluster.id)?,
-            succession: succession.unwrap_or_default(),
+            succession: next.succession().text(),
         };
         self.change_keys(author, command.into()).await
     }

@@ -24,7 +24,7 @@ use crate::Error;
 use crate::identity::Files;
 use crate::node::Node;
 use crate::peer::PeerClient;
-use crate::requests::{self, Hints};
+use crate::requests;
 use crate::secrets::Secrets;
 use crate::tls::{
     Authority, Certificate, CertificateHolder, Credential, KeySuccession, LIFE, Names, NodeKey,
@@ -39,10 +39,7 @@ const NOTED: Duration = Duration::from_secs(8);
 /// Between two looks whether the certificate ends soon.
 const LOOK: Duration = Duration::from_secs(10);
 
-const HINTS: Hints = Hints {
-    not_live: "; try again when it is back",
-    old_version: "cannot take a new key; upgrade it first",
-};
+const NOT_LIVE: &str = "; try again when it is back";
 
 /// What a node that starts identifies itself with: its key, and a new certificate if the node has the
 /// state, or else the stored one. Absent when there is neither.
@@ -212,7 +209,7 @@ impl Credentials {
     /// Has a node, this one or another, take a new key.
     pub async fn request(&self, to: NodeId) -> Result<(), Error> {
         let ask = |mut peer: PeerClient| async move { peer.renew(proto::RenewRequest {}).await };
-        requests::send(&self.node, to, &HINTS, self.carry_out(), ask).await
+        requests::send(&self.node, to, NOT_LIVE, self.carry_out(), ask).await
     }
 
     /// Has all nodes take new keys, one after the other.

@@ -13,7 +13,7 @@ use muster_storage::{NodeId, Revision};
 use super::Credentials;
 use crate::Error;
 use crate::peer::PeerClient;
-use crate::requests::{self, Hints};
+use crate::requests;
 use crate::tls::{Authority, Sealer, Sealers};
 use crate::wire::proto;
 
@@ -23,11 +23,6 @@ const LOOK: Duration = Duration::from_millis(100);
 const RETRY: Duration = Duration::from_millis(500);
 /// How long a node may take to apply a revision, or to send the members' key.
 const PATIENCE: Duration = Duration::from_secs(3);
-
-const HINTS: Hints = Hints {
-    not_live: "",
-    old_version: "cannot replace its keys; upgrade it first",
-};
 
 impl Credentials {
     /// Has all live members store a new key. Fails unless a quorum has it, because the secrets would be lost with it.
@@ -40,7 +35,7 @@ impl Credentials {
             let key = &key;
             let ask = |mut peer: PeerClient| async move { peer.store_key(key.clone()).await };
             let here = async { self.store_key(key) };
-            let stored = requests::send(&self.node, member, &HINTS, here, ask).await;
+            let stored = requests::send(&self.node, member, "", here, ask).await;
             (member, stored)
         };
         let (mut holders, mut problems) = (BTreeSet::new(), Vec::new());
@@ -115,7 +110,7 @@ impl Credentials {
             revision: revision.0,
         };
         let ask = |mut peer: PeerClient| async move { peer.sync_keys(request).await };
-        requests::send(&self.node, member, &HINTS, self.sync(revision), ask).await
+        requests::send(&self.node, member, "", self.sync(revision), ask).await
     }
 
     /// Waits for a revision, and then follows the keys.

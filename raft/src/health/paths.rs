@@ -11,7 +11,6 @@ use std::time::Duration;
 use bytes::Bytes;
 use parking_lot::Mutex;
 use tokio::time::{Instant, sleep, timeout};
-use tonic::Code;
 
 use crate::node::{Health, HealthState, Node, View};
 use crate::peer::{CONNECT_TIMEOUT, DialFailure, SideChannel};
@@ -211,8 +210,8 @@ impl Paths {
             (Err(_), _) | (_, Some(DialFailure::HandshakeTimeout)) => {
                 Err(Some(PathProblem::LargePacketsLost))
             }
-            (Ok(Err(status)), _) if status.code() != Code::Unimplemented => Err(None),
-            (Ok(_), _) => {
+            (Ok(Err(_)), _) => Err(None),
+            (Ok(Ok(_)), _) => {
                 if let Some(began) = began {
                     self.node.peers.note_round_trip(peer, began.elapsed());
                 }

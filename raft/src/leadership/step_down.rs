@@ -100,15 +100,7 @@ fn better_connected(node: &Node, view: &View, broken: &[BrokenPath]) -> Option<u
         let is_broken = |other: &&u64| broken.iter().any(|path| path.connects(voter, **other));
         voters.iter().filter(is_broken).count()
     };
-    // A node of 0.5.0 reports no broken paths, so it only seems to have fewer.
-    let probes = |voter: &u64| {
-        let contact = node.peers.contact(*voter);
-        contact.is_some_and(|contact| contact.replication().is_some())
-    };
-    let is_stuck = !node.health.borrow().is_healthy();
-    let best = candidates(node, view)
-        .filter(|voter| is_stuck || probes(voter))
-        .min_by_key(|voter| cut_off_from(*voter))?;
+    let best = candidates(node, view).min_by_key(|voter| cut_off_from(*voter))?;
     (cut_off_from(best) < cut_off_from(node.id.0)).then_some(best)
 }
 

@@ -8,7 +8,7 @@ use muster_storage::model::{ClientKey, Lease, Record};
 use muster_storage::{Command, Revision, State, Timestamp};
 use parking_lot::{Mutex, MutexGuard};
 
-use super::vouch::{Vouch, before};
+use super::vouch::Vouch;
 
 /// Addresses that a node names at most. If it has promised more, it does not vouch for addresses that were
 /// returned after them.
@@ -174,7 +174,9 @@ impl Promises {
         promised.sort_unstable();
         let unnamed = promised.get(PROMISED_MAX).map(|(revision, _)| *revision);
         Vouch {
-            revision: unnamed.map_or(state.revision(), before),
+            revision: unnamed.map_or(state.revision(), |first| {
+                Revision(first.0.saturating_sub(1))
+            }),
             doubted: self.resumed.map(|boot| rule.late(boot)),
             promised: promised
                 .into_iter()

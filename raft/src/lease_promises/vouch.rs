@@ -6,14 +6,9 @@ use std::net::Ipv4Addr;
 use std::sync::Arc;
 
 use muster_storage::model::{Lease, Record};
-use muster_storage::{Command, Feature, NodeId, Revision, State, Timestamp};
+use muster_storage::{Command, NodeId, Revision, State, Timestamp};
 
 use crate::wire::proto;
-
-/// The last revision before another.
-pub fn before(revision: Revision) -> Revision {
-    Revision(revision.0.saturating_sub(1))
-}
 
 /// Which returned addresses no client uses any more, as far as one node knows: all that were
 /// returned up to a revision, with exceptions.
@@ -77,11 +72,10 @@ impl Vouch {
         }
     }
 
-    /// What a peer told. A peer of an older version tells only a revision, or what it has applied.
+    /// What a peer told.
     pub fn of(status: &proto::Status) -> Self {
         let Some(told) = &status.vouch else {
-            let revision = status.vouched.unwrap_or(status.revision);
-            return Self::all_until(Revision(revision));
+            return Self::default();
         };
         let promised = told.promised.iter().copied().map(Ipv4Addr::from);
         Self {
@@ -111,18 +105,6 @@ impl Vouch {
         } else {
             None
         }
-    }
-
-    /// The revision up to which there is no exception, for nodes of version 0.2.0, which understand nothing
-    /// else. From schema 3 on there are no such nodes.
-    pub fn plain(&self, state: &State) -> Revision {
-        if state.supports(Feature::ReclaimExceptions) {
-            return Revision::default();
-        }
-        let first = state.returned().find(|lease| self.hold(lease).is_some());
-        first.map_or(self.revision, |lease| {
-            before(lease.revision).min(self.revision)
-        })
     }
 }
 

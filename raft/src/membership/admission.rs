@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use muster_storage::model::{JoinToken, Member, Sha256};
-use muster_storage::{Actor, Command, Effect, Feature, NodeId, Rejection, State};
+use muster_storage::{Actor, Command, Effect, NodeId, Rejection, State, schema};
 use tonic::Status;
 
 use super::Membership;
@@ -50,6 +50,7 @@ impl Membership {
                 }),
                 Err(Error::NotAdmitted(problem)) => Ok(proto::JoinReply {
                     problem,
+                    leader_max_schema: schema::CURRENT.into(),
                     ..Default::default()
                 }),
                 Err(error) => Err(unavailable(error)),
@@ -74,11 +75,6 @@ impl Membership {
         let hash = Token::hash(&request.secret);
         // Cheap refusal before anything is written; `apply` decides.
         node.memory.read(|state| check_token(state, &hash))?;
-        if request.witness && !node.memory.read(|state| state.supports(Feature::Rooms)) {
-            return Err(Error::NotAdmitted(
-                "a witness can join only after the upgrade is finished; run `muster cluster finalize`".into(),
-            ));
-        }
         let csr = Request::parse(&request.csr)?;
         let member = member_of(&request, csr.key_hash())?;
         // A joiner whose answer was lost asks again with the same key.
@@ -194,10 +190,16 @@ fn check_token(state: &State, hash: &Sha256) -> Result<(), Error> {
 fn member_of(request: &proto::JoinRequest, key_hash: Sha256) -> Result<Member, Error> {
     let bad = |what: &str| Error::NotAdmitted(format!("{what} of the joining node is not valid"));
     let port = |port: u32, what: &str| u16::try_from(port).map_err(|_| bad(what));
-    let schema = |number: u32| u16::try_from(number).map_err(|_| bad("the schema"));
+    let number = |number: u32| u16::try_from(number).map_err(|_| bad("the schema"));
     if request.name.is_empty() || request.name.len() > 253 || !request.name.is_ascii() {
         return Err(bad("the name"));
     }
+    let max_schema = number(request.max_schema)?;
+    // A node asks with its newest schema as the oldest, so that an older leader refuses it: `start/join.rs`.
+    let min_schema = match max_schema {
+        schema::CURRENT => schema::OLDEST,
+        _ => number(request.min_schema)?,
+    };
     Ok(Member {
         id: NodeId::default(),
         name: request.name.clone(),
@@ -206,8 +208,8 @@ fn member_of(request: &proto::JoinRequest, key_hash: Sha256) -> Result<Member, E
         api_port: port(request.api_port, "the API port")?,
         boot_port: port(request.boot_port, "the boot port")?,
         version: request.version.clone(),
-        min_schema: schema(request.min_schema)?,
-        max_schema: schema(request.max_schema)?,
+        min_schema,
+        max_schema,
         key_hash,
         identifiers: Vec::new(),
         macs: Vec::new(),

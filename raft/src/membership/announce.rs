@@ -3,8 +3,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use muster_storage::Command;
 use muster_storage::model::Member;
-use muster_storage::{Command, Feature};
 
 use crate::credentials::Credentials;
 use crate::node::Node;
@@ -18,10 +18,9 @@ pub async fn announce(node: Arc<Node>, proposals: Arc<Proposals>, credentials: A
     let mut key = credentials.key_changes();
     loop {
         let known = node.memory.read(|state| state.member(node.id).cloned());
-        let has_rooms = node.memory.read(|state| state.supports(Feature::Rooms));
         let present = |known: &Member| Member {
             witness: known.witness,
-            room: node.options.room.clone().filter(|_| has_rooms),
+            room: node.options.room.clone(),
             identifiers: known.identifiers.clone(),
             macs: known.macs.clone(),
             addresses6: known.addresses6.clone(),

@@ -123,9 +123,8 @@ impl Membership {
         if !self.node.view().leading {
             return Err(Error::NoLeader);
         }
-        // An older node names nobody.
-        let author: Author =
-            serde_json::from_slice(&request.author).unwrap_or_else(|_| self.node.actor().into());
+        let author: Author = serde_json::from_slice(&request.author)
+            .map_err(|error| Error::Refused(format!("the request has no valid author: {error}")))?;
         match request.change {
             // A leader does not remove itself. It hands leadership over, and the next leader removes it.
             Some(Change::Remove(node)) if node == self.node.id.0 => {

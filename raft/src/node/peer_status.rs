@@ -52,12 +52,12 @@ impl Contact {
         !self.refused && self.status.fault.is_empty() && self.at.elapsed() < self.patience
     }
 
-    /// How replication works on the peer. Nodes of 0.5.0 do not say that.
+    /// How replication works on the peer.
     pub fn replication(&self) -> Option<&proto::Replication> {
         self.status.replication.as_ref()
     }
 
-    /// The health state of the peer. One of 0.5.0 counts as healthy while it is live.
+    /// The health state of the peer.
     pub fn health_state(&self) -> HealthState {
         if !self.status.fault.is_empty() {
             return HealthState::Fault;

@@ -24,7 +24,7 @@ pub mod header {
     pub const CLUSTER: &str = "muster-cluster";
     pub const FROM: &str = "muster-from";
     pub const TO: &str = "muster-to";
-    /// Where the caller listens. Nodes of 0.3.0 do not send it.
+    /// Where the caller listens.
     pub const ADDRESS: &str = "muster-address";
 }
 

@@ -5,14 +5,11 @@ use std::net::SocketAddr;
 use tonic::metadata::MetadataValue;
 use tonic::{Code, Status};
 
-/// The metadata that names the refusal. Nodes up to 0.5.0 lack it and read the messages below, so do not reword those.
+/// The metadata that names the refusal.
 const HEADER: &str = "muster-refusal";
 
 /// What a removed node is told.
 pub const REMOVED: &str = "this node was removed from the cluster";
-
-/// A copy is told this, and the address of the member.
-const COPY: &str = "another host serves as this node, at ";
 
 /// Why a peer refuses a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -31,7 +28,7 @@ impl PeerRefusal {
 
     /// The answer to a copy of the member that is live at this address.
     pub fn copy_of(member: SocketAddr) -> Status {
-        Self::Copy.status(format!("{COPY}{member}"))
+        Self::Copy.status(format!("another host serves as this node, at {member}"))
     }
 
     /// The refusal in a peer's answer, if it has one.
@@ -39,20 +36,10 @@ impl PeerRefusal {
         if status.code() != Code::PermissionDenied {
             return None;
         }
-        let Some(sent) = status.metadata().get(HEADER) else {
-            return Self::of_older_node(status.message());
-        };
-        let sent = sent.to_str().ok()?;
+        let sent = status.metadata().get(HEADER)?.to_str().ok()?;
         [Self::Removed, Self::Copy]
             .into_iter()
             .find(|refusal| refusal.word() == sent)
-    }
-
-    fn of_older_node(message: &str) -> Option<Self> {
-        if message == REMOVED {
-            return Some(Self::Removed);
-        }
-        message.starts_with(COPY).then_some(Self::Copy)
     }
 
     fn word(self) -> &'static str {

@@ -2,12 +2,12 @@
 
 use std::net::{IpAddr, SocketAddr};
 use std::pin::Pin;
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, Once, OnceLock};
 
 use bytes::Bytes;
 use futures::{Stream, StreamExt};
 use muster_storage::model::Sha256;
-use muster_storage::{NodeId, Revision, State};
+use muster_storage::{NodeId, Revision, State, schema};
 use openraft::raft::{AppendEntriesRequest, VoteRequest};
 use tonic::metadata::MetadataMap;
 use tonic::{Extensions, Request, Response, Status, Streaming};
@@ -18,7 +18,7 @@ use crate::cluster::{Cluster, Parts};
 use crate::leadership::ended_leader;
 use crate::node::ForeignCaller;
 use crate::peer::{PeerRefusal, header};
-use crate::store::{RaftSnapshot, Receiver};
+use crate::store::{RaftSnapshot, Receiver, founds_older_cluster};
 use crate::tls::{PeerCertificate, cluster_in, peer_name};
 use crate::types::{TypeConfig, Vote};
 use crate::wire::{ballot_of, proto, required_vote};
@@ -159,10 +159,26 @@ impl Service {
         request: proto::AppendRequest,
     ) -> Result<AppendEntriesRequest<TypeConfig>, Status> {
         let (leader, acknowledged) = (ballot_of(request.vote), request.acknowledged);
-        let request = request.try_into()?;
+        let request: AppendEntriesRequest<TypeConfig> = request.try_into()?;
+        let is_empty = self.parts.node.progress.borrow().revision == Revision::default();
+        if is_empty && request.entries.iter().any(founds_older_cluster) {
+            return Err(self.too_old());
+        }
         self.parts.fork_guard.check_append(&request)?;
         self.parts.rollback.admit_leader(leader, acknowledged)?;
         Ok(request)
+    }
+
+    /// The answer to a leader that sends data from before the oldest rules of this version.
+    fn too_old(&self) -> Status {
+        static TOLD: Once = Once::new();
+        let problem = format!(
+            "the leader sends data of a schema before {}, for which this node has no rules; upgrade the leader to {}",
+            schema::OLDEST,
+            self.parts.node.options.version
+        );
+        TOLD.call_once(|| tracing::error!("{problem}"));
+        Status::failed_precondition(problem)
     }
 
     /// Answers one request of a call that stays open, and so may outlive the membership.
@@ -301,11 +317,9 @@ impl proto::peer_server::Peer for Service {
         self.parts.rollback.admit_candidate(&request)?;
         let node = &self.parts.node;
         let pre = request.pre;
-        // Nodes of 0.5.0 do not say who hands over.
-        let is_old_transfer = request.transfer && request.transfer_from.is_none();
         let mut request: VoteRequest<TypeConfig> = request.try_into()?;
         // The lease of a leader that has ended needs no protection.
-        if is_old_transfer || ended_leader(node).is_some() {
+        if ended_leader(node).is_some() {
             request.leadership_transfer_from = node.log.position().vote;
         }
         let raft = &node.raft;
@@ -380,6 +394,10 @@ impl proto::peer_server::Peer for Service {
             .blocking(Some(memory.jobs()), move || receiver.finish(&*rows))
             .await
             .map_err(fatal)?;
+        if snapshot.needs_migration() {
+            snapshot.retire();
+            return Err(self.too_old());
+        }
         let snapshot = RaftSnapshot {
             meta: snapshot.meta().map_err(fatal)?,
             snapshot: Arc::new(snapshot),
@@ -399,7 +417,7 @@ impl proto::peer_server::Peer for Service {
     async fn propose(&self, request: Request<proto::ProposeRequest>) -> Reply<proto::ProposeReply> {
         let (from, request) = self.guard(request)?;
         let reply = self.parts.proposals.serve(request).await?;
-        // A node of 0.4.0 relies on knowing a lease that it has acknowledged when the client comes back.
+        // The caller answers only when it has applied the write itself.
         self.parts.node.links.hurry(from);
         Ok(Response::new(reply))
     }

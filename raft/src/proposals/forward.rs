@@ -4,7 +4,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use muster_storage::{Feature, Outcome, State, Timestamp, schema};
+use muster_storage::{Outcome, Timestamp, schema};
 use tokio::sync::mpsc;
 use tonic::{Code, Response, Status};
 
@@ -78,10 +78,7 @@ async fn forward(proposals: &Proposals, leader: u64, mut tickets: Vec<Ticket>) {
     };
     let mut client = link.fast;
     let request = proto::ProposeRequest { proposals: bytes };
-    // Leaders of 0.4.0 have no calls that stay open.
-    let has_streams = |state: &State| state.supports(Feature::ProposalStreams);
-    let stays_open =
-        are_leases(&tickets) && node.memory.read_unless_busy(has_streams) == Some(true);
+    let stays_open = are_leases(&tickets);
     let call = async {
         match stays_open {
             true => proposals.open_calls.propose(leader, client, request).await,

@@ -20,7 +20,7 @@ pub use ticket::PROPOSAL_BYTES_MAX;
 use std::sync::Arc;
 use std::time::Duration;
 
-use muster_storage::{Command, Feature, Outcome, Proposal, RequestId};
+use muster_storage::{Command, Outcome, Proposal, RequestId};
 use tokio::sync::mpsc;
 use uuid::Uuid;
 
@@ -71,12 +71,7 @@ impl Proposals {
         self.propose(Proposal {
             request: RequestId(Uuid::new_v4()),
             actor,
-            // Nodes of older schemas cannot read an origin.
-            origin: origin.filter(|_| {
-                self.node
-                    .memory
-                    .read(|state| state.supports(Feature::Roles))
-            }),
+            origin,
             if_match: None,
             overridden: Vec::new(),
             tenant_network: false,

@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use backon::BackoffBuilder as _;
+use muster_storage::schema;
 use tonic::Status;
 
 use crate::identity::{Files, Identity};
@@ -11,6 +13,9 @@ use crate::tls::{self, NodeKey, Request, Sealer, Sealers, Token};
 use crate::wire::proto;
 use crate::wire::proto::peer_client::PeerClient;
 use crate::{Error, recoveries};
+
+/// Between two rounds of asking.
+const PAUSE_MAX: Duration = Duration::from_secs(3);
 
 /// What a node knows when it has joined.
 pub struct Admission {
@@ -46,11 +51,16 @@ pub async fn join(
         boot_port: options.boot_port.into(),
         version: options.version.clone(),
         witness: options.witness,
-        min_schema: options.min_schema().into(),
-        max_schema: muster_storage::schema::CURRENT.into(),
+        // An older leader may send entries for which this node has no rules, so it must refuse. Others know better.
+        min_schema: schema::CURRENT.into(),
+        max_schema: schema::CURRENT.into(),
         csr: Request::make(&key.0)?.into(),
     };
-    let mut pause = Duration::from_millis(100);
+    let mut pauses = backon::ExponentialBuilder::new()
+        .with_min_delay(Duration::from_millis(100))
+        .with_max_delay(PAUSE_MAX)
+        .without_max_times()
+        .build();
     loop {
         for peer in peers {
             match ask(peer, &token, request.clone()).await {
@@ -65,8 +75,7 @@ pub async fn join(
                 }
             }
         }
-        tokio::time::sleep(pause).await;
-        pause = (pause * 2).min(Duration::from_secs(3));
+        tokio::time::sleep(pauses.next().unwrap_or(PAUSE_MAX)).await;
     }
 }
 
@@ -75,6 +84,7 @@ async fn ask(
     token: &Token,
     request: proto::JoinRequest,
 ) -> Result<proto::JoinReply, Error> {
+    let version = request.version.clone();
     let channel = join_channel(peer, tls::join_client(token.pin)?).await?;
     let call = PeerClient::new(channel);
     let mut call = call.max_decoding_message_size(16 << 20);
@@ -91,6 +101,12 @@ async fn ask(
         Err(Error::TokenRefused)
     } else if reply.problem.is_empty() {
         Ok(reply)
+    } else if reply.leader_max_schema < schema::CURRENT.into() {
+        Err(Error::NotAdmitted(format!(
+            "a node of {version} can join only when the leader has this version too; upgrade the other nodes first, or \
+             join with their version. The leader said: {}",
+            reply.problem
+        )))
     } else {
         Err(Error::NotAdmitted(reply.problem))
     }

@@ -14,6 +14,7 @@ use tokio::net::TcpListener;
 use crate::cluster::Cluster;
 use crate::host::Host;
 use crate::identity::{Files, Identity};
+use crate::migration::{MigrationConsent, migrate};
 use crate::options::{Options, Start};
 use crate::tls::NodeKey;
 use crate::{Error, store};
@@ -39,6 +40,12 @@ impl Cluster {
             if let Some(why) = files.diverged()? {
                 return Err(Error::Diverged(why));
             }
+            let dir = options.data_dir.clone();
+            let migrated =
+                tokio::task::spawn_blocking(move || migrate(&dir, MigrationConsent::default()));
+            migrated
+                .await
+                .map_err(|error| Error::Stopped(error.to_string()))??;
             let listener = listen(&mut options).await?;
             return resume(options, &files, identity, Vec::new(), listener).await;
         }

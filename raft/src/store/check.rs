@@ -7,9 +7,8 @@ use std::sync::Arc;
 use muster_storage::engine::{Engine, Log, RocksLog, RocksRows, Rows, load_state};
 use prost::Message;
 use serde::Serialize;
-use tempfile::TempDir;
 
-use super::inspect::{copy_parts, decode};
+use super::inspect::{copy_of, decode, purged};
 use super::open::{join_anew, log_error, log_lost};
 use super::{LogStore, Snapshot, check_end, claim, note};
 use crate::Error;
@@ -50,9 +49,8 @@ pub fn damages(dir: &Path) -> Result<Vec<Damage>, Error> {
     if found.is_empty() && !identity.is_some_and(|identity| identity.complete) {
         return Err(Error::NoCluster(dir.to_owned()));
     }
-    let copy = TempDir::new().map_err(Error::io("cannot create a directory for a copy"))?;
+    let copy = copy_of(dir)?;
     let doing = || Error::io(format!("cannot read {}", dir.display()));
-    copy_parts(dir, copy.path()).map_err(doing())?;
     let rows = RocksRows::open(&copy.path().join("state")).map_err(doing())?;
     let snapshots = Snapshot::check(&dir.join("snapshots"), &rows).map_err(doing())?;
 
@@ -133,12 +131,6 @@ fn open_log(dir: &Path, copy: &Path, identity: Option<Identity>) -> Result<Arc<d
         Ok(Arc::new(log))
     };
     open().map_err(|error| log_error(dir, error))
-}
-
-fn purged(log: &dyn Log) -> io::Result<u64> {
-    let noted = log.note(note::PURGED)?.unwrap_or_default();
-    let id = proto::LogId::decode(&*noted).map_err(invalid)?;
-    Ok(id.index)
 }
 
 fn applied(rows: &dyn Rows) -> io::Result<Option<LogId>> {

@@ -6,13 +6,14 @@ use std::ops::RangeInclusive;
 use std::path::Path;
 use std::sync::Arc;
 
-use muster_storage::engine::{Engine, load_state};
-use muster_storage::{Change, Entry, Revision, State, schema};
+use muster_storage::engine::{Engine, Log, Rows, load_state};
+use muster_storage::{Change, Command, Entry, Outcome, Proposal, Revision, State, schema};
 use openraft::EntryPayload;
 use prost::Message;
 use tempfile::TempDir;
 
-use super::{OpenStores, note};
+use super::rules_change::older_founding;
+use super::{OpenStores, Snapshot, note, open};
 use crate::Error;
 use crate::types::LogId;
 use crate::wire::proto;
@@ -28,16 +29,45 @@ pub struct Inspection {
     _copy: Option<TempDir>,
 }
 
+/// What the entries after the last applied one make of the state.
+pub struct Unapplied {
+    pub state: State,
+    /// The writes of an older schema that the present rules refuse. They may have been acknowledged.
+    pub refused: Vec<String>,
+    /// The names of the nodes that they have asked to add.
+    pub joined: Vec<String>,
+}
+
 impl Inspection {
     /// Opens the directory of a stopped node, or a copy of one, and verifies what can be: checksums,
     /// that the log has no hole, that every row can be read, and the digest over all rows.
     pub fn open(dir: &Path) -> Result<Self, Error> {
         check_is_node(dir)?;
-        let copy = TempDir::new().map_err(Error::io("cannot create a directory for a copy"))?;
+        let copy = copy_of(dir)?;
         let doing = format!("cannot read {}", dir.display());
-        copy_parts(dir, copy.path()).map_err(Error::io(doing.clone()))?;
         let engine = Engine::open(copy.path()).map_err(Error::io(doing.clone()))?;
         Self::of(engine, Some(copy), &doing)
+    }
+
+    /// Opens a copy, with the state that a start would begin with: the snapshot if it is ahead or the rows are damaged,
+    /// and an empty one if neither can be read.
+    pub(crate) fn open_newest(dir: &Path) -> Result<Self, Error> {
+        let copy = copy_of(dir)?;
+        let doing = format!("cannot read {}", dir.display());
+        let engine = OpenStores(Engine::open_existing(copy.path()).map_err(Error::io(&doing))?);
+        let rows = &*engine.0.rows;
+        let (mut state, mut applied) = load(rows, &doing).unwrap_or_default();
+        let snapshot = Snapshot::files_beyond(&dir.join("snapshots"), rows, applied);
+        if let Some(files) = snapshot.map_err(Error::io(&doing))? {
+            let rows = rows.open_checkpoint(&files).map_err(Error::io(&doing))?;
+            (state, applied) = load(&*rows, &doing)?;
+        }
+        Ok(Self {
+            engine,
+            state,
+            applied,
+            _copy: Some(copy),
+        })
     }
 
     /// Opens the directory of a stopped node itself, and keeps every other process out of it.
@@ -53,18 +83,7 @@ impl Inspection {
 
     fn of(engine: Engine, copy: Option<TempDir>, doing: &str) -> Result<Self, Error> {
         let engine = OpenStores(engine);
-        let state =
-            load_state(&*engine.0.rows).map_err(|error| Error::Corrupt(error.to_string()))?;
-        let note = |name| engine.0.rows.note(name).map_err(Error::io(doing));
-        if note(note::DIGEST)?.is_some_and(|digest| digest != state.digest().0) {
-            return Err(Error::Corrupt(
-                "the stored state does not match the digest that was written with it".into(),
-            ));
-        }
-        let applied = match note(note::APPLIED)? {
-            Some(bytes) => proto::LogId::decode(&*bytes).map_err(corrupt)?.index,
-            None => 0,
-        };
+        let (state, applied) = load(&*engine.0.rows, doing)?;
         Ok(Self {
             engine,
             state,
@@ -130,7 +149,39 @@ impl Inspection {
         &self,
         mut seen: impl FnMut(&State, &[Arc<Change>]) -> Result<(), E>,
     ) -> Result<State, E> {
+        self.replay_proposals(|state, _, _, changes| seen(state, changes))
+    }
+
+    /// The same, with what a migration or a recovery has to tell.
+    pub(crate) fn apply_unapplied(&self) -> Result<Unapplied, Error> {
+        let (mut refused, mut joined) = (Vec::new(), Vec::new());
+        let state = self.replay_proposals(|_, proposal, outcome, _| {
+            match (&proposal.command, &outcome.result) {
+                (Command::AddMember { member, .. }, _) => joined.push(member.name.clone()),
+                // A node tells its version and address again when it starts.
+                (Command::UpdateMember(_), _) => {}
+                (_, Err(why)) if self.state.needs_migration() => refused.push(format!(
+                    "the write of `{}` at revision {}, which is refused now: {why}",
+                    proposal.actor.0, outcome.revision
+                )),
+                _ => {}
+            }
+            Ok::<_, Error>(())
+        })?;
+        Ok(Unapplied {
+            state,
+            refused,
+            joined,
+        })
+    }
+
+    fn replay_proposals<E: From<Error>>(
+        &self,
+        mut seen: impl FnMut(&State, &Proposal, &Outcome, &[Arc<Change>]) -> Result<(), E>,
+    ) -> Result<State, E> {
         let mut state = self.state.clone();
+        state.migrate();
+        state.take_rows().map_err(corrupt)?;
         self.each_entry(
             self.applied.saturating_add(1),
             |index, entry| -> Result<(), E> {
@@ -139,13 +190,31 @@ impl Inspection {
                 };
                 let outcomes = state.apply(Revision::new(index, 0), &entry);
                 state.take_rows().map_err(corrupt)?;
-                for (_, changes) in outcomes {
-                    seen(&state, &changes)?;
+                for (proposal, (outcome, changes)) in entry.proposals.iter().zip(outcomes) {
+                    seen(&state, proposal, &outcome, &changes)?;
                 }
                 Ok(())
             },
         )?;
         Ok(state)
+    }
+
+    /// The schema with which the log founds the cluster, if the state is still empty and this version lacks those rules.
+    pub(crate) fn older_founding(&self) -> Result<Option<u16>, Error> {
+        let mut schema = None;
+        if self.state.cluster().is_none() {
+            self.each_entry(0, |_, entry| {
+                schema = schema.or(entry.as_ref().and_then(older_founding));
+                Ok::<_, Error>(())
+            })?;
+        }
+        Ok(schema)
+    }
+
+    /// Fails if entries are neither in the state nor in the log.
+    pub(crate) fn check_reach(&self, dir: &Path) -> Result<(), Error> {
+        let purged = purged(&*self.engine.0.log).map_err(Error::io("cannot read the log"))?;
+        open::check_reach(self.applied, purged, dir)
     }
 
     /// Calls `f` with every entry of the log from index `from` on, in order; Raft's own entries are
@@ -173,6 +242,31 @@ impl Inspection {
     }
 }
 
+/// The state in these rows, and the index of its last entry.
+fn load(rows: &dyn Rows, doing: &str) -> Result<(State, u64), Error> {
+    let state = load_state(rows).map_err(corrupt)?;
+    let note = |name| rows.note(name).map_err(Error::io(doing));
+    if note(note::DIGEST)?.is_some_and(|digest| digest != state.digest().0) {
+        return Err(corrupt(
+            "the stored state does not match the digest that was written with it",
+        ));
+    }
+    let applied = match note(note::APPLIED)? {
+        Some(bytes) => proto::LogId::decode(&*bytes).map_err(corrupt)?.index,
+        None => 0,
+    };
+    Ok((state, applied))
+}
+
+/// The index of the last entry that the log no longer has.
+pub(super) fn purged(log: &dyn Log) -> io::Result<u64> {
+    let noted = log.note(note::PURGED)?.unwrap_or_default();
+    let id = proto::LogId::decode(&*noted);
+    Ok(id
+        .map_err(|error| io::Error::new(io::ErrorKind::InvalidData, error))?
+        .index)
+}
+
 fn check_is_node(dir: &Path) -> Result<(), Error> {
     for part in ["log", "state"] {
         if !dir.join(part).is_dir() {
@@ -195,13 +289,15 @@ fn corrupt(error: impl std::fmt::Display) -> Error {
 }
 
 /// Copies log and rows, and what a crash may have left beside the rows.
-pub(super) fn copy_parts(from: &Path, to: &Path) -> io::Result<()> {
+pub(super) fn copy_of(dir: &Path) -> Result<TempDir, Error> {
+    let copy = TempDir::new().map_err(Error::io("cannot create a directory for a copy"))?;
     for part in ["log", "state", "state.new", "state.old"] {
-        if from.join(part).is_dir() {
-            copy_dir(&from.join(part), &to.join(part))?;
+        if dir.join(part).is_dir() {
+            let doing = format!("cannot copy {} to {}", dir.display(), copy.path().display());
+            copy_dir(&dir.join(part), &copy.path().join(part)).map_err(Error::io(doing))?;
         }
     }
-    Ok(())
+    Ok(copy)
 }
 
 fn copy_dir(from: &Path, to: &Path) -> io::Result<()> {

@@ -4,6 +4,7 @@
 use std::io;
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Instant;
 
 use muster_storage::engine::Rows;
@@ -45,6 +46,8 @@ pub struct Memory {
     /// Work on snapshots, outside of openraft's own tasks.
     pub(super) jobs: TaskTracker,
     pub(super) snapshots: PathBuf,
+    /// The last entry that other rules may have decided.
+    pub(super) rules_changed: AtomicU64,
     /// The latest snapshot on the disk.
     pub(super) current: Mutex<Option<Arc<Snapshot>>>,
 }
@@ -139,6 +142,11 @@ impl Memory {
         snapshot
             .map_or(0, |last| last.index)
             .max(self.progress.borrow().applied)
+    }
+
+    /// The last entry that other rules may have decided. The log must not keep it.
+    pub fn rules_changed(&self) -> u64 {
+        self.rules_changed.load(Ordering::Relaxed)
     }
 
     /// The latest snapshot on the disk.

@@ -8,6 +8,7 @@ pub(crate) mod marks;
 mod memory;
 mod open;
 mod roster;
+mod rules_change;
 mod shared;
 pub(crate) mod snapshot;
 mod state_machine;
@@ -15,10 +16,11 @@ mod sync;
 
 pub use check::{Damage, damages};
 pub use end::{check_end, forget_end, note_end};
-pub use inspect::Inspection;
+pub use inspect::{Inspection, Unapplied};
 pub use log::{LogStore, Size, claim};
 pub use memory::{Memory, Progress};
 pub use open::{OpenStores, join_anew, load, open};
+pub use rules_change::{RulesChange, founds_older_cluster};
 pub use snapshot::{Receiver, Snapshot};
 pub use state_machine::StateMachine;
 #[cfg(feature = "test-support")]
@@ -51,6 +53,8 @@ pub mod note {
     pub const MEMBERSHIP: &str = "membership";
     /// Digest of the state as of that entry.
     pub const DIGEST: &str = "digest";
+    /// The schema of the rows, and the last entry that other rules may have decided.
+    pub const RULES_CHANGE: &str = "rules_change";
     /// Beside the rows of a node that was stopped in good order: how its log ended.
     pub const LOG_END: &str = "log_end";
 }

@@ -4,6 +4,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use muster_storage::State;
 use muster_storage::engine::{Engine, RocksLog, RocksRows, Rows};
 
 use super::{LogStore, Snapshot, StateMachine, check_end, claim, forget_end};
@@ -73,7 +74,16 @@ pub fn load(
         .and_then(|()| check_end(&*engine.log, rows))
         .map_err(|error| log_error(dir, error))?;
     check_reach(state_machine.memory().reach(), log.purged(), dir)?;
+    let memory = state_machine.memory();
+    // A snapshot that is ahead replaces the rows.
+    if memory.read(State::needs_migration) && memory.reach() == memory.progress().borrow().applied {
+        return Err(Error::Refused(format!(
+            "the data in {} is too old for this version; run `muster node migrate`",
+            dir.display()
+        )));
+    }
     forget_end(rows).map_err(reading())?;
+    state_machine.find_rules_change().map_err(reading())?;
     state_machine
         .cover(log.last(), log.purged())
         .map_err(reading())?;
@@ -128,7 +138,7 @@ fn put_aside(
 
 /// Entries that the log no longer has must be in the rows, or in a snapshot. Otherwise lost rows
 /// would look like a state in which nothing was ever written.
-fn check_reach(reach: u64, purged: u64, dir: &Path) -> Result<(), Error> {
+pub(super) fn check_reach(reach: u64, purged: u64, dir: &Path) -> Result<(), Error> {
     if reach >= purged {
         return Ok(());
     }

@@ -153,6 +153,21 @@ impl Snapshot {
             .collect())
     }
 
+    /// The files of the newest snapshot below `parent` that is whole and has entries after `applied`. Nothing is removed.
+    pub fn files_beyond(
+        parent: &Path,
+        rows: &dyn Rows,
+        applied: u64,
+    ) -> io::Result<Option<PathBuf>> {
+        let checked = Self::check(parent, rows)?.into_iter();
+        let newest = checked
+            .filter_map(|(dir, last)| Some((last.ok()?, dir)))
+            .max();
+        Ok(newest
+            .filter(|(last, _)| *last > applied)
+            .map(|(_, dir)| dir.join(FILES)))
+    }
+
     fn verify(&self, rows: &dyn Rows) -> io::Result<()> {
         if describe(&self.files_dir())? != self.manifest.files {
             return Err(invalid("its files do not match its manifest"));
@@ -177,6 +192,14 @@ impl Snapshot {
         let state = self.load(rows)?;
         *self.state.lock() = Some(state);
         Ok(())
+    }
+
+    /// Whether the verified state is too old for the rules of this version.
+    pub fn needs_migration(&self) -> bool {
+        self.state
+            .lock()
+            .as_ref()
+            .is_some_and(State::needs_migration)
     }
 
     /// Notes that a file is not what the manifest says.

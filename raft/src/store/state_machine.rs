@@ -3,6 +3,7 @@
 use std::io;
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Instant;
 
 use futures::{Stream, StreamExt};
@@ -22,7 +23,7 @@ use tokio_util::task::TaskTracker;
 use super::marks::Marks;
 use super::memory::{Memory, Progress};
 use super::shared::SharedState;
-use super::{RaftSnapshot, Snapshot, note};
+use super::{RaftSnapshot, RulesChange, Snapshot, note};
 use crate::clock::Clock;
 use crate::disk::Disk;
 use crate::host::Host;
@@ -44,10 +45,17 @@ pub struct StateMachine {
     membership: StoredMembership,
     /// Whether the rows have this membership already.
     is_membership_written: bool,
+    /// A change of the schema that the rows do not have yet.
+    rules_change: Option<RulesChange>,
 }
 
 fn invalid(error: impl std::error::Error + Send + Sync + 'static) -> io::Error {
     io::Error::new(io::ErrorKind::InvalidData, error)
+}
+
+/// None before the cluster is founded.
+fn schema_of(state: &State) -> Option<u16> {
+    state.cluster().map(|_| state.schema())
 }
 
 /// Whether a command is frequent and writes few rows. Any other may write a row for each machine, however short it is.
@@ -110,6 +118,7 @@ impl StateMachine {
             marks: Marks::default(),
             jobs: TaskTracker::new(),
             snapshots,
+            rules_changed: AtomicU64::new(0),
             current: Mutex::new(current),
         });
         Ok(Self {
@@ -118,6 +127,7 @@ impl StateMachine {
             applied,
             membership,
             is_membership_written: false,
+            rules_change: None,
         })
     }
 
@@ -150,8 +160,28 @@ impl StateMachine {
         self.memory.build().map(drop)
     }
 
+    /// Finds the entry through which the log is to be cut. Rows of an older version do not say where the rules have
+    /// changed, so it can be at any entry so far.
+    pub fn find_rules_change(&self) -> io::Result<()> {
+        let memory = &self.memory;
+        let index = match RulesChange::noted_in(&*memory.rows)? {
+            Some(change) => change.index,
+            None => {
+                let index = memory.reach();
+                if let Some(schema) = memory.read(schema_of) {
+                    memory
+                        .rows
+                        .write(&[], &[RulesChange { schema, index }.note()])?;
+                }
+                index
+            }
+        };
+        memory.rules_changed.store(index, Ordering::Relaxed);
+        Ok(())
+    }
+
     fn apply_entry(
-        &self,
+        &mut self,
         index: u64,
         bytes: &[u8],
         rows: &mut Vec<RowWrite>,
@@ -163,7 +193,12 @@ impl StateMachine {
         let are_quick = is_small && entry.proposals.iter().all(|it| is_quick(&it.command));
         let start = Instant::now();
         let (outcomes, changed_rows, time) = self.memory.state.write(|state| {
+            let before = schema_of(state);
             let outcomes = aside_unless(are_quick, || state.apply(Revision::new(index, 0), &entry));
+            if let Some(schema) = schema_of(state).filter(|now| Some(*now) != before) {
+                let index = before.map_or(0, |_| index);
+                self.rules_change = Some(RulesChange { schema, index });
+            }
             let time = state.time().0.saturating_add(state.time_set_back());
             (outcomes, state.take_rows(), time)
         });
@@ -196,11 +231,17 @@ impl StateMachine {
             let membership = proto::StoredMembership::from(&self.membership);
             notes.push((note::MEMBERSHIP, membership.encode_to_vec()));
         }
+        notes.extend(self.rules_change.map(RulesChange::note));
         let write = || self.memory.rows.write(rows, &notes);
         self.disk.write(write).await?;
         self.is_membership_written = true;
         rows.clear();
         self.memory.advance(applied);
+        if let Some(change) = self.rules_change.take() {
+            self.memory
+                .rules_changed
+                .store(change.index, Ordering::Relaxed);
+        }
         for (responder, outcomes) in replies.drain(..) {
             responder.send(outcomes);
         }

@@ -121,11 +121,11 @@ pub mod proposals_forward {
 pub mod proposals_ticket {
     pub use crate::proposals::ticket::{Ticket, octets};
 }
-pub mod recover {
-    pub use crate::recover::PARTS;
-}
 pub mod requests {
-    pub use crate::requests::{Hints, decode, encode, no_answer};
+    pub use crate::requests::{decode, encode, no_answer};
+}
+pub mod swap {
+    pub use crate::swap::PARTS;
 }
 pub mod store_marks {
     pub use crate::store::marks::{EVERY, KEPT, Marks};

@@ -26,6 +26,12 @@ pub use crate::tls::{Authority, Credential, KeySuccession, LIFE, NodeKey, PeerCe
 pub use crate::types::{Membership, TypeConfig};
 pub use crate::wire::{Ballot, proto};
 
+/// Gives the directory of a stopped node a snapshot of its rows.
+pub fn snapshot_rows(dir: &std::path::Path) -> std::io::Result<()> {
+    let rows = muster_storage::engine::RocksRows::open(&dir.join("state"))?;
+    crate::store::Snapshot::build(&rows, &dir.join("snapshots")).map(drop)
+}
+
 impl crate::Cluster {
     /// The parts of this node.
     pub fn parts(&self) -> &Parts {

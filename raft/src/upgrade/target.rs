@@ -5,7 +5,7 @@ use semver::Version;
 
 use crate::status::NodeStatus;
 
-/// The version as nodes write it: `v0.6.0` and `0.6` are `0.6.0`. Any other text stays as it is.
+/// The version as nodes write it: `v0.9.0` and `0.9` are `0.9.0`. Any other text stays as it is.
 pub fn normalise(typed: &str) -> String {
     let number = typed.trim().trim_start_matches(['v', 'V']);
     let version = Version::parse(number).or_else(|_| Version::parse(&format!("{number}.0")));

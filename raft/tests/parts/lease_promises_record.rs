@@ -265,14 +265,6 @@ fn an_address_that_is_kept_keeps_no_other() {
         node.end(node.boot);
         let before = resumes.then_some(Hold::Started);
         assert_eq!(node.hold(ADDRESS), before, "of an earlier life");
-
-        // Nodes of 0.2.0 are told one revision: the last before the first that is kept.
-        node.confirm();
-        let released = node.state.lease(ADDRESS).expect("a lease").revision;
-        assert_eq!(node.vouch().plain(&node.state).0 + 1, released.0);
-        node.end(node.boot + 1);
-        let plain = node.vouch().plain(&node.state);
-        assert_eq!(plain == node.state.revision(), !resumes);
     }
 }
 

@@ -5,7 +5,7 @@ use std::path::Path;
 
 use muster_raft::Survivor;
 use muster_raft::test_support::internals::identity::{Files, RECOVERED};
-use muster_raft::test_support::internals::recover::PARTS;
+use muster_raft::test_support::internals::swap::PARTS;
 
 /// A directory whose swap was interrupted after so many of its steps.
 fn interrupted(steps: usize) -> tempfile::TempDir {
@@ -13,16 +13,17 @@ fn interrupted(steps: usize) -> tempfile::TempDir {
     let (prepared, aside) = (dir.path().join(RECOVERED), dir.path().join("aside"));
     for (place, text) in [(dir.path(), "old"), (&prepared, "new")] {
         fs::create_dir_all(place).unwrap();
-        for part in PARTS.iter().filter(|part| **part != "diverged") {
+        for part in PARTS {
             fs::write(place.join(part), text).unwrap();
         }
     }
     fs::write(dir.path().join("diverged"), "old").unwrap();
     Files::open(&prepared).unwrap().set_aside("aside").unwrap();
     fs::create_dir_all(&aside).unwrap();
-    let out = PARTS.map(|part| (dir.path().join(part), aside.join(part)));
+    let out = PARTS.into_iter().chain(["diverged"]);
+    let out = out.map(|part| (dir.path().join(part), aside.join(part)));
     let into = PARTS.map(|part| (prepared.join(part), dir.path().join(part)));
-    let moves = out.into_iter().chain(into.into_iter().rev());
+    let moves = out.chain(into.into_iter().rev());
     for (from, to) in moves.filter(|(from, _)| from.exists()).take(steps) {
         fs::rename(from, to).unwrap();
     }
@@ -31,13 +32,13 @@ fn interrupted(steps: usize) -> tempfile::TempDir {
 
 #[test]
 fn an_interrupted_swap_starts_no_node_and_is_finished_by_the_next_recovery() {
-    for steps in 0..=2 * PARTS.len() - 1 {
+    for steps in 0..=2 * PARTS.len() + 1 {
         let dir = interrupted(steps);
         let files = Files::open(dir.path()).unwrap();
         assert!(files.identity().is_err(), "{steps}");
         let why = Survivor::open(dir.path()).err().unwrap();
         assert!(why.to_string().contains("complete now"), "{steps}: {why}");
-        for part in PARTS {
+        for part in PARTS.into_iter().chain(["diverged"]) {
             let read = |place: &Path| fs::read_to_string(place.join(part)).ok();
             let new = (part != "diverged").then(|| "new".to_owned());
             assert_eq!(read(dir.path()), new, "{steps} {part}");

@@ -1,19 +1,15 @@
 //! Tests of `requests.rs`.
 
 use muster_raft::Error;
-use muster_raft::test_support::internals::requests::{Hints, decode, encode, no_answer};
+use muster_raft::test_support::internals::requests::{decode, encode, no_answer};
 use tonic::Status;
 
 #[test]
 fn a_node_of_an_older_version_is_told_apart_from_one_that_is_gone() {
-    let hints = Hints {
-        not_live: "",
-        old_version: "cannot do it; ask it with --endpoint",
-    };
-    let old = no_answer("a", &hints, &Status::unimplemented(""));
-    assert!(old.contains("--endpoint"), "{old}");
+    let old = no_answer("a", &Status::unimplemented(""));
+    assert!(old.contains("upgrade it"), "{old}");
     let gone = Status::unavailable("tcp connect error");
-    let gone = no_answer("a", &hints, &gone);
+    let gone = no_answer("a", &gone);
     assert!(gone.contains("tcp connect error"), "{gone}");
 }
 

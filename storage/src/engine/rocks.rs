@@ -30,7 +30,7 @@ const NOTE: u8 = 0xff;
 const FIRST: &str = "first";
 /// The form of a stored entry: this byte, the CRC-32 of the rest (big endian), the rest.
 const FRAME: u8 = 1;
-/// The format of RocksDB's table files, as 0.5.0 writes it. The default rises with RocksDB's version, and the previous
+/// The format of RocksDB's table files. The default rises with RocksDB's version, and the previous
 /// release must still open these files after a downgrade, and in the snapshots that it is sent.
 const TABLE_FORMAT: i32 = 7;
 
@@ -340,6 +340,15 @@ impl RocksRows {
         Ok(rows)
     }
 
+    /// Opens the rows in `path`, and changes no file there.
+    pub fn open_for_reading(path: &Path) -> io::Result<Self> {
+        let db = DB::open_for_read_only(&Options::default(), path, false).map_err(failed)?;
+        Ok(Self {
+            path: path.to_owned(),
+            db: Closable::new(Ok(db)),
+        })
+    }
+
     fn open_db(path: &Path) -> io::Result<DB> {
         let mut options = options();
         // A power cut can remove the last writes. The node repeats them from its log.
@@ -432,11 +441,7 @@ impl Rows for RocksRows {
     }
 
     fn open_checkpoint(&self, dir: &Path) -> io::Result<Box<dyn Rows>> {
-        let db = DB::open_for_read_only(&Options::default(), dir, false).map_err(failed)?;
-        Ok(Box::new(Self {
-            path: dir.to_owned(),
-            db: Closable::new(Ok(db)),
-        }))
+        Ok(Box::new(Self::open_for_reading(dir)?))
     }
 
     fn replace(&self, dir: &Path) -> io::Result<()> {

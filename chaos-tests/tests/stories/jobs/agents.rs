@@ -124,7 +124,7 @@ fn the_command_for_one_machine_does_not_work_on_another() -> Result<()> {
     })
 }
 
-/// The messages are those of 0.4.0, the first version with jobs. They must not change: nodes accept older agents, and
+/// The messages must not change: nodes accept older agents, and
 /// ignore what newer ones add.
 #[test]
 #[ignore = "needs the lab"]

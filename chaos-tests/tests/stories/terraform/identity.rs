@@ -18,7 +18,7 @@ fn create(site: &Site) -> Result<String> {
     site.held()?.remove("web").context("web holds nothing")
 }
 
-/// Makes the state one of 0.5.0, which has no id of the claim.
+/// Makes the state one that has no id of the claim, as older providers wrote it.
 fn forget_claim_id(site: &Site) -> Result<()> {
     let mut state: Value = serde_json::from_str(&site.desk.read("terraform.tfstate")?)?;
     let attributes = state["resources"][0]["instances"][0]["attributes"].as_object_mut();
@@ -74,12 +74,12 @@ fn an_old_state_does_not_release_a_later_claim_of_its_holder() -> Result<()> {
 
 #[test]
 #[ignore = "needs the lab"]
-fn a_state_of_the_last_release_has_an_empty_plan_and_can_be_destroyed() -> Result<()> {
+fn a_state_without_the_id_of_its_claim_has_an_empty_plan_and_can_be_destroyed() -> Result<()> {
     Site::run(1, |site| {
         let desk = &site.desk;
         site.offer_all()?;
         desk.init(GUARDED)?;
-        // Such a claim has no creation, as those of 0.5.0.
+        // Such a claim has no creation.
         desk.run("muster machines claim --pool lab --holder web --bootenv image --power --wait")?;
         desk.run_in_vain("tofu apply", TAKEN)?;
         desk.write(

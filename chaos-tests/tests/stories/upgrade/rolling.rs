@@ -22,7 +22,7 @@ use crate::{TIMEOUT, with_logs};
 
 /// How a node is taken down.
 #[derive(Clone, Copy, Debug)]
-enum Swap {
+pub enum Swap {
     /// As the documentation says.
     Drained,
     /// As a power cut does.
@@ -136,12 +136,18 @@ fn backups_and_snapshots_go_from_version_to_version() -> Result<()> {
         let joiner = cluster.prepare_joiner()?;
         with_logs(&cluster, || {
             let node = cluster.node(joiner);
+            // An older leader admits no newer node. So this one reads the snapshot from its disk, in place of lost rows.
+            node.set_binary(&old);
+            node.start()?;
+            cluster.wait_settled(TIMEOUT)?;
+            node.kill()?;
+            fs::remove_dir_all(node.data_dir().join("state")).context("removing the rows")?;
             node.set_binary(taker);
             node.start()?;
             cluster.wait_settled(TIMEOUT)?;
             call(node, &["profiles", "get", "kept"])?;
             let log = node.log();
-            ensure!(log.contains("installed a snapshot"), "{log}");
+            ensure!(log.matches("installed a snapshot").count() >= 2, "{log}");
             invariant::same_everywhere(&cluster)
         })
         .with_context(|| format!("from {} to {}", giver.display(), taker.display()))?;
@@ -213,7 +219,7 @@ fn upgrade(variant: Variant) -> Result<()> {
 }
 
 /// Takes a node down, starts it with another binary, and waits for the cluster.
-fn swap(cluster: &Cluster, node: usize, binary: &Path, how: Swap) -> Result<()> {
+pub fn swap(cluster: &Cluster, node: usize, binary: &Path, how: Swap) -> Result<()> {
     let it = cluster.node(node);
     match how {
         Swap::Drained => {
@@ -296,18 +302,16 @@ fn raise(cluster: &Cluster, old_schema: u64, back: usize, binaries: &Binaries) -
         "{before:?}, then {after:?}"
     );
 
-    // The rules of older schemas still hold: nobody else may have the address of a router.
-    cluster.apply(
-        "{kind: subnet, name: far, cidr: 198.51.100.0/24, routers: [198.51.100.1], mode: 'off'}",
-    )?;
-    let reservation = "{address: 198.51.100.1, mac: '52:54:00:00:00:99'}";
-    let refused = cluster
-        .node(0)
-        .cli_with(&["reservations", "create", "-f", "-"], reservation)?;
-    ensure!(
-        refused.code != 0 && refused.stderr.contains("router"),
-        "{refused:?}"
-    );
+    // Nobody may replay the entries of the old schema.
+    for node in cluster.running() {
+        wait_until("the log to be cut", TIMEOUT, || {
+            let log = node.log();
+            let since_start = log.rsplit("caught up with the cluster").next();
+            Ok(since_start
+                .filter(|it| it.contains("shortening the log"))
+                .map(drop))
+        })?;
+    }
 
     let node = cluster.node(back);
     node.stop(TIMEOUT)?;

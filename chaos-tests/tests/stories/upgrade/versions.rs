@@ -6,8 +6,10 @@ use std::path::Path;
 use anyhow::{Context as _, Result, ensure};
 use muster_chaos::checks::invariant;
 use muster_chaos::lab::cluster::Cluster;
+use muster_chaos::lab::wait_until;
 
 use super::Binaries;
+use super::rolling::{Swap, swap};
 use crate::{TIMEOUT, with_logs};
 
 const SITE: &str = "\
@@ -93,19 +95,51 @@ fn either_version_calls_nodes_of_the_other() -> Result<()> {
 #[ignore = "needs the lab"]
 fn both_versions_work_in_one_cluster() -> Result<()> {
     let Binaries { old, new } = Binaries::both()?;
-    let mut cluster = Cluster::found_with(2, &old)?;
-    let joiner = cluster.prepare_joiner()?;
-    cluster.node(joiner).set_binary(&new);
+    let cluster = Cluster::found_with(3, &old)?;
+    let upgraded = 2;
     with_logs(&cluster, || {
-        cluster.node(joiner).start()?;
-        cluster.wait_settled(TIMEOUT)?;
-        for (leader, asked) in [(0, joiner), (joiner, 0)] {
+        swap(&cluster, upgraded, &new, Swap::Drained)?;
+        for (leader, asked) in [(0, upgraded), (upgraded, 0)] {
             cluster.transfer(leader)?;
             for caller in [&old, &new] {
                 all_work(&cluster, asked, caller)
                     .with_context(|| format!("on {}", cluster.node(asked).name()))?;
             }
         }
+        invariant::same_everywhere(&cluster)
+    })
+}
+
+/// An older leader could send it entries for which it has no rules.
+#[test]
+#[ignore = "needs the lab"]
+fn a_new_node_joins_only_when_the_leader_has_its_version() -> Result<()> {
+    let Binaries { old, new } = Binaries::both()?;
+    let mut cluster = Cluster::found_with(3, &old)?;
+    let joiner = cluster.prepare_joiner()?;
+    with_logs(&cluster, || {
+        swap(&cluster, 1, &new, Swap::Drained)?;
+        cluster.transfer(0)?;
+        let node = cluster.node(joiner);
+        node.set_binary(&new);
+        node.start()?;
+        wait_until("the refusal", TIMEOUT, || {
+            Ok(node
+                .log()
+                .contains("can join only when the leader")
+                .then_some(()))
+        })?;
+        let refused = cluster.node(0).cli(&["nodes", "get", node.name()])?;
+        ensure!(refused.code != 0, "it is a member: {refused:?}");
+
+        cluster
+            .node(0)
+            .cli(&["cluster", "transfer", cluster.node(1).name()])?
+            .ok()?;
+
+        cluster.wait_settled(TIMEOUT)?;
+        let log = node.log();
+        ensure!(log.contains("installed a snapshot"), "{log}");
         invariant::same_everywhere(&cluster)
     })
 }

@@ -2,6 +2,7 @@
 
 mod backup;
 mod doctor;
+mod migrate;
 mod offline;
 mod recover;
 mod reference;

@@ -17,12 +17,12 @@ use muster_types::values::to_json;
 use serde_json::{Map, Value, json};
 use sha2::Digest as _;
 
-use crate::{DataError, recover};
+use crate::{DataError, migrate, recover};
 
 /// What stands for a secret.
 const SEALED: &str = "<sealed>";
 
-/// Checks a data directory, prints its data, or recovers it.
+/// Checks a data directory, prints its data, recovers it or migrates it.
 pub fn run(printer: Printer, dir: &Path, command: &NodeCommand) -> Result<(), DataError> {
     match command {
         NodeCommand::Check => check(dir),
@@ -35,6 +35,7 @@ pub fn run(printer: Printer, dir: &Path, command: &NodeCommand) -> Result<(), Da
         NodeCommand::Recover {
             i_know_writes_may_be_lost,
         } => recover::run(printer, dir, *i_know_writes_may_be_lost),
+        &NodeCommand::Migrate { furthest, force } => migrate::run(printer, dir, furthest, force),
         NodeCommand::Reinstate => recover::reinstate(printer, dir),
     }
 }

@@ -61,6 +61,9 @@ fn warning(loss: &Loss) -> String {
             member.name, member.address
         );
     }
+    for write in &loss.refused {
+        let _ = writeln!(text, "You lose {write}.");
+    }
     if loss.is_witness {
         text.push_str("This node is a witness, so the new cluster has no artifacts: no machine can boot until you upload them again.\n\
              It becomes a normal node, so start it without --witness (MUSTER_WITNESS).\n");

@@ -43,7 +43,7 @@ fn read(path: &Path) -> String {
 }
 
 /// A node that leaves port 53 of the host alone.
-fn serve(dir: &Path) -> Command {
+pub fn serve(dir: &Path) -> Command {
     let mut command = process::serve(dir);
     command.env("MUSTER_DNS_PORT", free_port());
     command
