@@ -3,7 +3,7 @@
 #
 # Rust needs its library for that target: `rustup target add aarch64-unknown-linux-gnu`. Where it is missing and
 # `micromamba` is installed, this takes conda-forge's Rust instead. That one is older than the rest of Muster needs, so the
-# agent and the crates that it uses have its version as their `rust-version`.
+# agent and muster-agent-protocol have its version as their `rust-version`, and use no other crate of Muster.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 target=aarch64-unknown-linux-gnu

@@ -9,7 +9,8 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use muster_model::{Hardware, MemoryModule, NetworkCard};
+use muster_agent_protocol::serials::real_serial;
+use muster_agent_protocol::{Hardware, MemoryModule, NetworkCard};
 
 /// The variable of UEFI that says whether Secure Boot is on. Four bytes of attributes come before its value.
 const SECURE_BOOT: &str =
@@ -122,7 +123,7 @@ pub fn read(root: &Path) -> Hardware {
                 dmi("chassis_serial"),
                 tree("serial-number"),
             ]
-            .map(|it| muster_model::real_serial(&it).unwrap_or_default()),
+            .map(|it| real_serial(&it).unwrap_or_default()),
         ),
         board_serial: dmi("board_serial"),
         uuid: dmi("product_uuid"),

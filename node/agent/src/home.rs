@@ -5,7 +5,7 @@ use std::io;
 use std::os::unix::fs::DirBuilderExt as _;
 use std::path::{Path, PathBuf};
 
-use muster_types::agent::{Authorities, Login};
+use muster_agent_protocol::messages::{Authorities, Login};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
@@ -78,5 +78,5 @@ pub fn read<T: DeserializeOwned>(file: &Path) -> io::Result<T> {
 }
 
 pub fn write(file: &Path, value: &impl Serialize) -> io::Result<()> {
-    muster_common::file::replace(file, &serde_json::to_vec(value)?, 0o600)
+    muster_agent_protocol::file::replace(file, &serde_json::to_vec(value)?, 0o600)
 }

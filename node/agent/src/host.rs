@@ -4,7 +4,7 @@
 use std::fs;
 use std::path::Path;
 
-use muster_types::agent::Host;
+use muster_agent_protocol::messages::Host;
 
 use crate::hardware::text;
 

@@ -6,7 +6,7 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
-use muster_types::agent::{Login, Program};
+use muster_agent_protocol::messages::{Login, Program};
 
 use crate::home::{self, Home, Settings};
 use crate::{Error, given_authority, nodes, service, variable};
@@ -66,7 +66,7 @@ pub fn run(when: When) -> Result<(), Error> {
     }
     home::write(&home.settings(), &settings)?;
     fs::create_dir_all(home.program.parent().unwrap_or(Path::new("/")))?;
-    muster_common::file::replace(
+    muster_agent_protocol::file::replace(
         &home.program,
         &fs::read("/proc/self/exe")
             .or_else(|_| fs::read(std::env::args().next().unwrap_or_default()))?,
@@ -131,7 +131,7 @@ pub fn download(program: &Program) -> Result<Vec<u8>, Error> {
 /// Becomes another build, if that one can call a node. Returns only if it fails. The old file stays beside the new one.
 pub fn replace_with(home: &Home, bytes: &[u8]) -> Result<(), Error> {
     let next = home.program.with_extension("next");
-    muster_common::file::replace(&next, bytes, 0o755)?;
+    muster_agent_protocol::file::replace(&next, bytes, 0o755)?;
     let mut check = Command::new(&next)
         .arg("check")
         .stdin(Stdio::null())

@@ -15,7 +15,7 @@ use std::path::Path;
 use std::process::ExitCode;
 use std::time::Duration;
 
-use muster_types::agent::{Authorities, REPORT_PATH, Reply, Report};
+use muster_agent_protocol::messages::{Authorities, REPORT_PATH, Reply, Report};
 
 use install::When;
 use nodes::Nodes;
@@ -143,10 +143,10 @@ mod tests {
     #[test]
     fn the_report_of_a_machine_with_very_many_disks_fits_and_says_so() {
         let mut report = Report::default();
-        report.hardware.disks = vec![muster_model::Disk::default(); 5000];
+        report.hardware.disks = vec![muster_agent_protocol::Disk::default(); 5000];
         let sent = shortened(&report);
         let size = serde_json::to_vec(&sent).map(|json| json.len());
-        assert!(size.is_ok_and(|size| size <= muster_types::agent::REPORT_MAX));
+        assert!(size.is_ok_and(|size| size <= muster_agent_protocol::messages::REPORT_MAX));
         assert_eq!(sent.hardware.tidied().driverless, ["too many disks"]);
     }
 

@@ -1,4 +1,7 @@
 //! HTTPS to whichever node answers. The kernel's command line has the digest of the cluster's authority.
+//!
+//! The agent opens its connections itself. It must check certificates whatever its clock says, and watch the socket of a
+//! held call after TLS has ended. Libraries for HTTP offer neither.
 
 use std::fs::File;
 use std::io::{Read, Write};
@@ -6,14 +9,20 @@ use std::net::{SocketAddr, TcpStream};
 use std::sync::Arc;
 use std::time::Duration;
 
-use muster_common::tls::{ServerChain, Trust, Verifier, algorithms, crypto};
-use muster_types::agent::{Authorities, HOLD_SECS, Login, MESSAGE_MAX};
+use muster_agent_protocol::messages::{Authorities, HOLD_SECS, Login, MESSAGE_MAX};
+use muster_agent_protocol::{Sha256, printable};
+use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::client::verify_server_cert_signed_by_trust_anchor;
-use rustls::crypto::ring;
+use rustls::crypto::{
+    CryptoProvider, WebPkiSupportedAlgorithms, ring, verify_tls12_signature, verify_tls13_signature,
+};
 use rustls::pki_types::pem::PemObject as _;
-use rustls::pki_types::{CertificateDer, ServerName};
+use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::server::ParsedCertificate;
-use rustls::{CertificateError, ClientConfig, ClientConnection, RootCertStore, StreamOwned};
+use rustls::{
+    CertificateError, ClientConfig, ClientConnection, DigitallySignedStruct, RootCertStore,
+    SignatureScheme, StreamOwned,
+};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use socket2::{SockRef, TcpKeepalive};
@@ -177,7 +186,7 @@ impl Nodes {
 }
 
 pub fn sha256(bytes: &[u8]) -> String {
-    hex::encode(::ring::digest::digest(&::ring::digest::SHA256, bytes))
+    Sha256::of(bytes).to_string()
 }
 
 /// Fetches a program from the boot service of a node.
@@ -196,11 +205,20 @@ pub fn download(url: &str) -> Result<Vec<u8>, Error> {
     )
 }
 
-fn trusting(authority: Option<RootCertStore>) -> Result<Arc<ClientConfig>, Error> {
-    let mut provider = crypto();
+#[allow(deprecated)] // Upstream prefers post-quantum algorithms, which need another C library.
+fn crypto() -> CryptoProvider {
+    let mut provider = ring::default_provider();
     // A node would choose P-384, which costs it ten times as much for each call.
     provider.kx_groups = vec![ring::kx_group::X25519];
-    let verifier = Verifier(OfCluster(authority));
+    provider
+}
+
+fn trusting(authority: Option<RootCertStore>) -> Result<Arc<ClientConfig>, Error> {
+    let provider = crypto();
+    let verifier = OfCluster {
+        authority,
+        algorithms: provider.signature_verification_algorithms,
+    };
     let config = ClientConfig::builder_with_provider(Arc::new(provider))
         .with_safe_default_protocol_versions()?;
     Ok(Arc::new(
@@ -267,38 +285,70 @@ fn answer_from(stream: impl Read, most: usize) -> Result<Vec<u8>, Error> {
     let body = answer.get(length..).unwrap_or_default();
     match response.code {
         Some(200) => Ok(body.to_vec()),
-        _ => Err(muster_model::printable(&String::from_utf8_lossy(body)).into()),
+        _ => Err(printable(&String::from_utf8_lossy(body)).into()),
     }
 }
 
 /// Trusts every certificate of the cluster's authority, which signs only those of nodes.
 #[derive(Debug)]
-struct OfCluster(Option<RootCertStore>);
+struct OfCluster {
+    /// None while the agent fetches it, and trusts every server.
+    authority: Option<RootCertStore>,
+    algorithms: WebPkiSupportedAlgorithms,
+}
 
-impl Trust for OfCluster {
-    fn check(&self, chain: ServerChain<'_>) -> Result<(), rustls::Error> {
-        let Some(authority) = &self.0 else {
-            return Ok(());
+impl ServerCertVerifier for OfCluster {
+    fn verify_server_cert(
+        &self,
+        own: &CertificateDer<'_>,
+        issuers: &[CertificateDer<'_>],
+        _name: &ServerName<'_>,
+        _ocsp: &[u8],
+        now: UnixTime,
+    ) -> Result<ServerCertVerified, rustls::Error> {
+        let Some(authority) = &self.authority else {
+            return Ok(ServerCertVerified::assertion());
         };
-        let (own, all) = (ParsedCertificate::try_from(chain.own)?, algorithms().all);
+        let (own, all) = (ParsedCertificate::try_from(own)?, self.algorithms.all);
         let check =
-            |at| verify_server_cert_signed_by_trust_anchor(&own, authority, chain.issuers, at, all);
+            |at| verify_server_cert_signed_by_trust_anchor(&own, authority, issuers, at, all);
         // The clock of a new machine may say any year, so the certificate is checked at a time when it was valid.
-        match check(chain.now) {
+        match check(now) {
             Err(rustls::Error::InvalidCertificate(
                 CertificateError::NotValidYetContext { not_before: at, .. }
                 | CertificateError::ExpiredContext { not_after: at, .. },
-            )) => check(at),
-            other => other,
+            )) => check(at)?,
+            other => other?,
         }
+        Ok(ServerCertVerified::assertion())
+    }
+
+    fn verify_tls12_signature(
+        &self,
+        message: &[u8],
+        certificate: &CertificateDer<'_>,
+        signed: &DigitallySignedStruct,
+    ) -> Result<HandshakeSignatureValid, rustls::Error> {
+        verify_tls12_signature(message, certificate, signed, &self.algorithms)
+    }
+
+    fn verify_tls13_signature(
+        &self,
+        message: &[u8],
+        certificate: &CertificateDer<'_>,
+        signed: &DigitallySignedStruct,
+    ) -> Result<HandshakeSignatureValid, rustls::Error> {
+        verify_tls13_signature(message, certificate, signed, &self.algorithms)
+    }
+
+    fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
+        self.algorithms.supported_schemes()
     }
 }
 
 #[cfg(test)]
 mod tests {
     use rcgen::{CertificateParams, CertifiedIssuer, KeyPair, date_time_ymd};
-    use rustls::client::danger::ServerCertVerifier as _;
-    use rustls::pki_types::UnixTime;
 
     use super::*;
 
@@ -313,7 +363,10 @@ mod tests {
     fn a_wrong_clock_does_not_matter_but_a_wrong_authority_does() -> Result<(), Error> {
         let (own, foreign, mut roots) = (authority()?, authority()?, RootCertStore::empty());
         roots.add(own.der().clone())?;
-        let verifier = Verifier(OfCluster(Some(roots)));
+        let verifier = OfCluster {
+            authority: Some(roots),
+            algorithms: crypto().signature_verification_algorithms,
+        };
         let mut node = CertificateParams::default();
         (node.not_before, node.not_after) = (date_time_ymd(2020, 1, 1), date_time_ymd(2030, 1, 1));
         for (issuer, is_trusted) in [(&own, true), (&foreign, false)] {

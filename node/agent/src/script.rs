@@ -15,7 +15,7 @@ use std::sync::mpsc::{self, Receiver, RecvTimeoutError};
 use std::time::Duration;
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
-use muster_types::agent::{Ending, LeftFile, Progress, Script, Ticket};
+use muster_agent_protocol::messages::{Ending, LeftFile, Progress, Script, Ticket};
 use nix::fcntl::{Flock, FlockArg};
 
 use crate::Error;

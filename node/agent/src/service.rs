@@ -6,7 +6,8 @@ use std::process::{Command, Stdio};
 use std::thread::sleep;
 use std::time::{Duration, Instant};
 
-use muster_types::agent::{
+use backon::{BackoffBuilder as _, ExponentialBuilder};
+use muster_agent_protocol::messages::{
     Answer, CALL_PATH, Call, ENDING_PATH, ENROLL_PATH, Ending, Enrollment, FILE_PATH, Host, Ticket,
 };
 use nix::fcntl::{Flock, FlockArg};
@@ -16,8 +17,13 @@ use crate::nodes::{self, Nodes};
 use crate::script::Running;
 use crate::{Error, host, install, pause};
 
-/// The first and the longest pause after an error.
-const AFTER_ERROR: (Duration, Duration) = (Duration::from_millis(250), Duration::from_secs(20));
+/// The longest pause after an error. If the agent has worked for longer, the pauses begin anew.
+const AFTER_ERROR_MAX: Duration = Duration::from_secs(20);
+
+const AFTER_ERROR: ExponentialBuilder = ExponentialBuilder::new()
+    .with_min_delay(Duration::from_millis(250))
+    .with_max_delay(AFTER_ERROR_MAX)
+    .without_max_times();
 
 /// The shortest and the longest time between two calls while a script runs. It grows while the script is silent.
 const WHILE_RUNNING: (Duration, Duration) = (Duration::from_millis(200), Duration::from_secs(4));
@@ -75,7 +81,7 @@ pub fn run() -> Result<(), Error> {
         },
         String::new(),
     );
-    let mut wait = AFTER_ERROR.0;
+    let mut pauses = AFTER_ERROR.build();
     loop {
         let began = Instant::now();
         let why = service
@@ -87,12 +93,10 @@ pub fn run() -> Result<(), Error> {
             println!("muster-agent: {why}");
             said = why;
         }
-        wait = if began.elapsed() > AFTER_ERROR.1 {
-            AFTER_ERROR.0
-        } else {
-            (wait * 2).min(AFTER_ERROR.1)
-        };
-        pause(wait);
+        if began.elapsed() > AFTER_ERROR_MAX {
+            pauses = AFTER_ERROR.build();
+        }
+        pause(pauses.next().unwrap_or(AFTER_ERROR_MAX));
     }
 }
 

@@ -1,8 +1,9 @@
-//! What nodes, clients and the agent all need of files, disks and TLS.
+//! What nodes and clients both need of files, disks and TLS.
 
-pub mod file;
 pub mod reserve;
 pub mod tls;
+
+pub use muster_agent_protocol::file;
 
 /// The innermost cause of an error. The outer ones of network libraries say little.
 pub fn root_cause(error: &dyn std::error::Error) -> String {

@@ -6,7 +6,7 @@ use std::net::Ipv4Addr;
 use std::os::fd::{AsFd as _, AsRawFd as _};
 use std::path::Path;
 
-use muster_model::Mac;
+use muster_agent_protocol::Mac;
 use nix::poll::{PollFd, PollFlags, poll};
 
 /// The function and the number of the command "Get LAN Configuration Parameters" (IPMI 2.0 §23.2).

@@ -5,7 +5,7 @@ use std::io::{Read as _, Seek as _, SeekFrom};
 use std::os::unix::fs::FileExt as _;
 use std::path::Path;
 
-use muster_model::Disk;
+use muster_agent_protocol::Disk;
 
 use super::{entries, first, name, text};
 

@@ -5,9 +5,8 @@ use std::fs::{self, File};
 use std::io::Read as _;
 use std::path::Path;
 
-use muster_model::Output;
-use muster_types::agent::Ending;
-use muster_types::mask::Mask;
+use muster_agent_protocol::mask::Mask;
+use muster_agent_protocol::messages::{Ending, OUTPUT_OCTETS_MAX, OUTPUTS_MAX};
 use nix::sys::statvfs::{FsFlags, statvfs};
 
 /// Where scripts write, besides their own folder.
@@ -61,7 +60,7 @@ fn text(file: &Path) -> Option<String> {
     file.is_file()
         .then(|| File::open(file))?
         .ok()?
-        .take(Output::OCTETS_MAX as u64 + 2)
+        .take(OUTPUT_OCTETS_MAX as u64 + 2)
         .read_to_end(&mut bytes)
         .ok()?;
     Some(String::from_utf8_lossy(bytes.strip_suffix(b"\n").unwrap_or(&bytes)).into_owned())
@@ -74,9 +73,9 @@ pub fn outputs(dir: &Path) -> BTreeMap<String, String> {
         .into_iter()
         .flatten()
         .flatten()
-        .take(Output::COUNT_MAX + 1)
+        .take(OUTPUTS_MAX + 1)
     {
-        if let Some(text) = text(&file.path()).filter(|_| octets <= Output::OCTETS_MAX) {
+        if let Some(text) = text(&file.path()).filter(|_| octets <= OUTPUT_OCTETS_MAX) {
             octets += text.len();
             all.insert(file.file_name().to_string_lossy().into_owned(), text);
         }

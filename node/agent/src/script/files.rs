@@ -6,8 +6,8 @@ use std::io::{self, Read as _};
 use std::os::unix::fs::symlink;
 use std::path::Path;
 
-use muster_model::{Sha256, printable};
-use muster_types::agent::LeftFile;
+use muster_agent_protocol::messages::LeftFile;
+use muster_agent_protocol::{Sha256, printable};
 use ring::digest::{Context, SHA256};
 
 use crate::home;
@@ -19,7 +19,7 @@ pub const FOLDER: &str = "returns";
 const PIECE: usize = 256 << 10;
 
 /// Describes what a script has left in `work`, and links it into `kept`. The error is why it cannot come back.
-pub fn collect(work: &Path, kept: &Path, takes_files: bool) -> Result<Vec<LeftFile>, String> {
+pub fn collect(work: &Path, kept: &Path) -> Result<Vec<LeftFile>, String> {
     let folder = work.join(FOLDER);
     let entries = fs::read_dir(&folder).into_iter().flatten().flatten();
     let mut files = Vec::new();
@@ -31,9 +31,6 @@ pub fn collect(work: &Path, kept: &Path, takes_files: bool) -> Result<Vec<LeftFi
             size,
             ..LeftFile::default()
         });
-    }
-    if !files.is_empty() && !takes_files {
-        return Err(LeftFile::NEEDS_UPGRADE.to_owned());
     }
     files.sort_by(|one, other| one.name.cmp(&other.name));
     LeftFile::check(&files)?;
@@ -93,8 +90,7 @@ fn digest_of(kept: &Path, file: &LeftFile) -> io::Result<Sha256> {
     if size != file.size {
         return Err(changed());
     }
-    let digest = <[u8; 32]>::try_from(context.finish().as_ref());
-    digest.map(Sha256).map_err(io::Error::other)
+    Ok(context.finish().into())
 }
 
 #[cfg(test)]
@@ -123,7 +119,7 @@ mod tests {
         );
         let work = home.path().join("work");
         let kept = home.path().join("kept");
-        let files = collect(&work, &kept, true).unwrap();
+        let files = collect(&work, &kept).unwrap();
         fs::remove_dir_all(work).unwrap();
         assert_eq!(files.len(), 3);
         for (file, text) in files.iter().zip(["a", "bb", "ccc"]) {
@@ -140,22 +136,17 @@ mod tests {
 
     #[test]
     fn what_cannot_come_back_is_named() {
-        for (script, takes_files, words) in [
-            ("touch returns/a", false, "muster cluster finalize"),
-            (
-                "mkdir returns/a",
-                true,
-                "`returns/a`: it is no regular file",
-            ),
-            ("mkfifo returns/a", true, "no regular file"),
-            ("ln -s nothing returns/a", true, "No such file"),
-            ("touch 'returns/a b'", true, "cannot be called `a b`"),
-            ("cd returns; touch $(seq 17)", true, "more than 16"),
-            ("truncate -s 3G returns/a", true, "the limit is 2 GiB"),
+        for (script, words) in [
+            ("mkdir returns/a", "`returns/a`: it is no regular file"),
+            ("mkfifo returns/a", "no regular file"),
+            ("ln -s nothing returns/a", "No such file"),
+            ("touch 'returns/a b'", "cannot be called `a b`"),
+            ("cd returns; touch $(seq 17)", "more than 16"),
+            ("truncate -s 3G returns/a", "the limit is 2 GiB"),
         ] {
             let home = after(script);
             let home = home.path();
-            let why = collect(&home.join("work"), &home.join("kept"), takes_files).unwrap_err();
+            let why = collect(&home.join("work"), &home.join("kept")).unwrap_err();
             assert!(why.contains(words), "{script}: {why}");
         }
     }

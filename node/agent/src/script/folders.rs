@@ -4,7 +4,7 @@ use std::fs;
 use std::io;
 use std::path::PathBuf;
 
-use muster_types::agent::Ending;
+use muster_agent_protocol::messages::Ending;
 
 use crate::home::{self, Home};
 

@@ -4,13 +4,12 @@ use std::fs::{self, File};
 use std::io::{self, Read as _, Seek as _, SeekFrom, Write as _};
 use std::path::{Path, PathBuf};
 
-use muster_model::Log;
-use muster_types::agent::PIECE_MAX;
+use muster_agent_protocol::messages::{LOG_HEAD, LOG_TAIL, PIECE_MAX};
 
-const PART: u64 = Log::HEAD;
+const PART: u64 = LOG_HEAD;
 
 /// How many parts before the open one are needed for the tail.
-const PARTS_KEPT: u64 = Log::TAIL / PART;
+const PARTS_KEPT: u64 = LOG_TAIL / PART;
 
 fn part(dir: &Path, number: u64) -> PathBuf {
     dir.join(format!("log.{number}"))
@@ -97,8 +96,8 @@ pub fn piece(dir: &Path, from: u64) -> io::Result<(u64, Vec<u8>)> {
 pub fn bounded(dir: &Path) -> io::Result<(Vec<u8>, u64)> {
     let (length, mut bytes) = (length(dir)?, Vec::new());
     let (head, left_out) = (
-        length.min(Log::HEAD),
-        length.saturating_sub(Log::HEAD + Log::TAIL),
+        length.min(LOG_HEAD),
+        length.saturating_sub(LOG_HEAD + LOG_TAIL),
     );
     read(dir, 0, head, &mut bytes)?;
     read(dir, head + left_out, length, &mut bytes).map(|()| (bytes, left_out))

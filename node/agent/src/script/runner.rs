@@ -13,8 +13,8 @@ use std::time::{Duration, Instant};
 use std::{env, thread};
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
-use muster_types::agent::{Ending, Proxy, Script};
-use muster_types::mask::Mask;
+use muster_agent_protocol::mask::Mask;
+use muster_agent_protocol::messages::{Ending, Proxy, Script, exit_message};
 use nix::fcntl::{Flock, FlockArg};
 use nix::sys::signal::Signal;
 use nix::sys::wait::WaitStatus;
@@ -72,7 +72,7 @@ pub fn run() -> Result<(), Error> {
         },
     };
     if ending.done {
-        match files::collect(&folders.work, &folders.files(), script.takes_files) {
+        match files::collect(&folders.work, &folders.files()) {
             Ok(files) => ending.files = files,
             Err(why) => ending.lose_files(&why),
         }
@@ -290,9 +290,7 @@ impl<'a> Watch<'a> {
         }
         match self.exited {
             Some((_, WaitStatus::Exited(_, 0))) => None,
-            Some((_, WaitStatus::Exited(_, code))) => {
-                Some(muster_model::stored_texts::exit_message(code))
-            }
+            Some((_, WaitStatus::Exited(_, code))) => Some(exit_message(code)),
             Some((_, WaitStatus::Signaled(_, signal, _))) => {
                 Some(format!("signal {}", signal as i32))
             }

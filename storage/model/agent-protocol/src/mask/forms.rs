@@ -1,6 +1,7 @@
 //! The forms in which shells, logs and common programs print a secret. None has a line end.
 
 use base64::prelude::{BASE64_STANDARD, BASE64_URL_SAFE, Engine as _};
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde_json::Value;
 
 use super::SHORTEST;
@@ -13,6 +14,13 @@ const WORD_MAX: usize = 1024;
 
 /// The characters before which `printf %q` writes a backslash.
 const SPECIAL_IN_SHELLS: &str = " !\"$&'()*,;<>?[\\]^`{|}";
+
+/// All but the unreserved characters of RFC 3986 §2.3.
+const RESERVED_IN_URLS: &AsciiSet = &NON_ALPHANUMERIC
+    .remove(b'-')
+    .remove(b'.')
+    .remove(b'_')
+    .remove(b'~');
 
 /// A field of a JSON secret is a secret by itself if its name has one of these.
 const SECRET_FIELDS: [&str; 4] = ["pass", "secret", "token", "key"];
@@ -121,15 +129,8 @@ fn with_unicode_escapes(text: &str, is_escaped: fn(char) -> bool) -> String {
 
 /// In URLs and forms, and as hexadecimal digits.
 fn encoded(word: &str) -> Vec<String> {
-    let in_url = |byte: u8| {
-        if byte.is_ascii_alphanumeric() || b"-._~".contains(&byte) {
-            char::from(byte).to_string()
-        } else {
-            format!("%{byte:02X}")
-        }
-    };
-    let url = String::from_iter(word.bytes().map(in_url));
-    let hex = String::from_iter(word.bytes().map(|byte| format!("{byte:02x}")));
+    let url = utf8_percent_encode(word, RESERVED_IN_URLS).to_string();
+    let hex = hex::encode(word);
     vec![
         url.replace("%20", "+"),
         url.replace("%2F", "/"),

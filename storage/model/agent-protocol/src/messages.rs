@@ -4,8 +4,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use muster_model::{Hardware, Sha256, printable};
 use serde::{Deserialize, Serialize};
+
+use crate::{Hardware, Sha256, printable};
 
 /// Where an agent posts its [`Report`], on the TLS port of any node.
 pub const REPORT_PATH: &str = "/agent/v1/report";
@@ -80,6 +81,18 @@ pub const HOLD_SECS: u64 = 50;
 /// The most bytes of a log in one [`Progress`].
 pub const PIECE_MAX: u64 = 256 << 10;
 
+/// How many bytes are kept of the beginning of a log.
+pub const LOG_HEAD: u64 = 1 << 20;
+
+/// How many bytes are kept of its end.
+pub const LOG_TAIL: u64 = 3 << 20;
+
+/// The most outputs of one step.
+pub const OUTPUTS_MAX: usize = 64;
+
+/// The most bytes in all outputs of one step.
+pub const OUTPUT_OCTETS_MAX: usize = 64 << 10;
+
 /// The longest [`Ending`], and the longest [`Answer`], in bytes.
 pub const MESSAGE_MAX: usize = 8 << 20;
 
@@ -103,7 +116,7 @@ pub struct Enrollment {
     pub host: Host,
 }
 
-/// What tells a host from one with a copy of its disk. Agents of 0.4.0 say nothing of it.
+/// What tells a host from one with a copy of its disk.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Host {
@@ -129,7 +142,7 @@ pub struct Call {
     pub builds: Vec<String>,
     /// Where it runs. It says so when it asks for work.
     pub host: Host,
-    /// The CAs that it has saved. Agents of 0.6.0 do not say that, and cannot take another.
+    /// The CAs that it has saved.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub authorities: Option<Authorities>,
     /// The script that it is running.
@@ -201,7 +214,7 @@ pub struct Script {
     pub timeout_secs: u64,
     /// Whether it is never stopped.
     pub unstoppable: bool,
-    /// Whether all nodes take files. Older ones would drop them, and call the step done.
+    /// Always true. Without it, an agent of 0.8.0 fails a step that returns files.
     pub takes_files: bool,
     /// The proxy that it is to use.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -264,6 +277,21 @@ impl Ending {
     }
 }
 
+/// Stored rows have the exit code only as a part of their message, so this must not be reworded.
+const EXIT_CODE: &str = "exit code ";
+
+/// How an agent begins the message of a script that has failed with this exit code.
+pub fn exit_message(code: i32) -> String {
+    format!("{EXIT_CODE}{code}")
+}
+
+/// The exit code in the message of a failed script.
+pub fn exit_code_in(message: &str) -> Option<u8> {
+    let rest = message.strip_prefix(EXIT_CODE)?;
+    let digits = rest.split(|letter: char| !letter.is_ascii_digit()).next()?;
+    digits.parse().ok()
+}
+
 /// A file that a script has left in `returns/`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
@@ -285,9 +313,6 @@ impl LeftFile {
 
     /// The longest name.
     const NAME_MAX: usize = 100;
-
-    /// Why a cluster takes no files at all.
-    pub const NEEDS_UPGRADE: &str = "upgrade all nodes, and run `muster cluster finalize`";
 
     /// Whether a file can have this name. It is then harmless in a URL, and in the folder of whoever fetches it.
     pub fn is_name(name: &str) -> bool {

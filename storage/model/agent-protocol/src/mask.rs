@@ -8,9 +8,11 @@ use std::collections::BTreeSet;
 use std::ops::Range;
 
 use aho_corasick::AhoCorasick;
-use muster_model::HIDDEN;
 
 use crate::escapes::{self, Reader};
+
+/// What is shown in place of a secret.
+pub const HIDDEN: &str = "<secure>";
 
 /// Shorter texts would match all over a log.
 pub const SHORTEST: usize = 4;
