@@ -21,6 +21,7 @@ use muster_raft::{Cluster, Limits, Options, Start, Timing};
 use muster_storage::command::{Bind, DhcpClient, PutMode};
 use muster_storage::model::{Mac, Object};
 use muster_storage::{Actor, Command, NodeId, Proposal, RequestId};
+use procfs::process::{Process, Status};
 use serde_json::json;
 use uuid::Uuid;
 
@@ -155,8 +156,8 @@ fn start(program: &Program, dir: &Path) {
         "{} serves {:.2} s after its start, with {} MiB of memory, {} MiB at most",
         program.name(),
         took.as_secs_f64(),
-        memory(pid, "VmRSS").unwrap(),
-        memory(pid, "VmHWM").unwrap(),
+        memory(pid, |status| status.vmrss).unwrap(),
+        memory(pid, |status| status.vmhwm).unwrap(),
     );
     assert_eq!(node.stop(), 0);
 }
@@ -193,12 +194,12 @@ async fn backup(dir: &Path, kept: &Path) {
     let file = kept.join(BACKUP);
     let out = BufWriter::new(File::create(&file).unwrap());
     let own = std::process::id();
-    let before = memory(own, "VmRSS").unwrap();
+    let before = memory(own, |status| status.vmrss).unwrap();
     let (start, mut most) = (Instant::now(), before);
     let writer = cluster.clone();
     let making = tokio::task::spawn_blocking(move || writer.backup(PASSPHRASE, false, out));
     let writes = write_while(&cluster, || {
-        most = most.max(memory(own, "VmRSS").unwrap());
+        most = most.max(memory(own, |status| status.vmrss).unwrap());
         !making.is_finished()
     })
     .await;
@@ -230,7 +231,7 @@ fn restore(program: &Program, kept: &Path) {
             break status;
         }
         // There is none in the moment of its end.
-        most = most.max(memory(restoring.0.id(), "VmHWM").unwrap_or(0));
+        most = most.max(memory(restoring.0.id(), |status| status.vmhwm).unwrap_or(0));
         std::thread::sleep(Duration::from_millis(10));
     };
     assert!(status.success(), "{status}");
@@ -369,9 +370,7 @@ fn octets_below(dir: &Path) -> u64 {
 }
 
 /// A figure of `/proc/PID/status`, in MiB; absent when the process has ended.
-fn memory(pid: u32, figure: &str) -> Option<u64> {
-    let status = fs::read_to_string(format!("/proc/{pid}/status")).ok()?;
-    let line = status.lines().find(|line| line.starts_with(figure))?;
-    let kib: u64 = line.split_whitespace().nth(1)?.parse().ok()?;
-    Some(kib / 1024)
+fn memory(pid: u32, figure: fn(Status) -> Option<u64>) -> Option<u64> {
+    let status = Process::new(pid.cast_signed()).ok()?.status().ok()?;
+    Some(figure(status)? / 1024)
 }

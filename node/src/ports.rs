@@ -1,8 +1,9 @@
 //! Who has a port, as the kernel tells in `/proc`.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs;
 
+use procfs::net::{self, TcpState, UdpState};
+use procfs::process::{FDTarget, all_processes};
 use serde::{Deserialize, Serialize};
 
 /// A port, and who has it.
@@ -55,19 +56,7 @@ struct Listening {
 
 /// Who has each port, beside this process and those that it began.
 pub fn look(wanted: &[Wanted]) -> Vec<Port> {
-    let listed = |protocol: &str| {
-        let names = [protocol.to_owned(), format!("{protocol}6")];
-        let texts = names
-            .iter()
-            .filter_map(|name| fs::read_to_string(format!("/proc/self/net/{name}")).ok());
-        texts
-            .flat_map(|text| listening(&text, protocol == "udp"))
-            .collect::<Vec<_>>()
-    };
-    let sockets: BTreeMap<&str, Vec<Listening>> = ["udp", "tcp"]
-        .into_iter()
-        .map(|protocol| (protocol, listed(protocol)))
-        .collect();
+    let sockets = BTreeMap::from([("udp", bound_udp()), ("tcp", listening_tcp())]);
     let on = |wanted: &Wanted| {
         let sockets = sockets.get(wanted.protocol).into_iter().flatten();
         let port = wanted.port;
@@ -104,43 +93,37 @@ pub fn look(wanted: &[Wanted]) -> Vec<Port> {
         .collect()
 }
 
-/// Sockets in a table of `/proc/net`: of UDP those that are bound, of TCP those that listen.
-fn listening(table: &str, datagrams: bool) -> Vec<Listening> {
-    // 07 is TCP_CLOSE, which an unconnected socket of UDP is in; 0A is TCP_LISTEN.
-    let state = if datagrams { "07" } else { "0A" };
-    let line = |line: &str| {
-        let fields: Vec<&str> = line.split_whitespace().collect();
-        let (_, port) = fields.get(1)?.rsplit_once(':')?;
-        let found = Listening {
-            port: u16::from_str_radix(port, 16).ok()?,
-            uid: fields.get(7)?.parse().ok()?,
-            inode: fields.get(9)?.parse().ok()?,
-        };
-        (*fields.get(3)? == state).then_some(found)
-    };
-    table.lines().skip(1).filter_map(line).collect()
+/// A UDP socket that is not connected has the state `Close`.
+fn bound_udp() -> Vec<Listening> {
+    let sockets = [net::udp(), net::udp6()].into_iter().flatten().flatten();
+    let waiting = sockets.filter(|socket| socket.state == UdpState::Close);
+    Vec::from_iter(waiting.map(|socket| Listening {
+        port: socket.local_address.port(),
+        uid: socket.uid,
+        inode: socket.inode,
+    }))
+}
+
+fn listening_tcp() -> Vec<Listening> {
+    let sockets = [net::tcp(), net::tcp6()].into_iter().flatten().flatten();
+    let waiting = sockets.filter(|socket| socket.state == TcpState::Listen);
+    Vec::from_iter(waiting.map(|socket| Listening {
+        port: socket.local_address.port(),
+        uid: socket.uid,
+        inode: socket.inode,
+    }))
 }
 
 /// The processes that have these sockets open, as far as this one may look.
 fn owners(inodes: &BTreeSet<u64>) -> BTreeMap<u64, (i32, String)> {
     let mut found = BTreeMap::new();
-    for process in fs::read_dir("/proc").into_iter().flatten().flatten() {
-        let name = process.file_name();
-        let Some(pid) = name.to_str().and_then(|name| name.parse::<i32>().ok()) else {
-            continue;
-        };
-        let files = fs::read_dir(process.path().join("fd"));
-        for file in files.into_iter().flatten().flatten() {
-            let Ok(target) = fs::read_link(file.path()) else {
-                continue;
-            };
-            let inode = target
-                .to_str()
-                .and_then(|text| text.strip_prefix("socket:[")?.strip_suffix(']'))
-                .and_then(|inode| inode.parse().ok());
-            if let Some(inode) = inode.filter(|inode| inodes.contains(inode)) {
-                let name = fs::read_to_string(process.path().join("comm")).unwrap_or_default();
-                found.insert(inode, (pid, name.trim_end().to_owned()));
+    for process in all_processes().into_iter().flatten().flatten() {
+        for file in process.fd().into_iter().flatten().flatten() {
+            if let FDTarget::Socket(inode) = file.target
+                && inodes.contains(&inode)
+                && let Ok(stat) = process.stat()
+            {
+                found.insert(inode, (stat.pid, stat.comm));
             }
         }
     }
@@ -149,35 +132,31 @@ fn owners(inodes: &BTreeSet<u64>) -> BTreeMap<u64, (i32, String)> {
 
 #[cfg(test)]
 mod tests {
+    use std::net::{TcpListener, TcpStream, UdpSocket};
+    use std::os::fd::AsFd;
+
     use super::*;
+
+    fn is_among(sockets: &[Listening], socket: impl AsFd) -> bool {
+        let inode = rustix::fs::fstat(socket).unwrap().st_ino;
+        sockets.iter().any(|listed| listed.inode == inode)
+    }
 
     #[test]
     fn sockets_that_wait_are_told_from_those_that_do_not() {
-        let udp = "  sl  local_address rem_address   st tx_queue rx_queue tr tm->when retrnsmt   uid  timeout inode ref pointer drops\n \
-            1: 00000000:0043 00000000:0000 07 00000000:00000000 00:00000000 00000000  1000        0 4711 2 0000000000000000 0\n \
-            2: 0100007F:0045 0200007F:1234 01 00000000:00000000 00:00000000 00000000     0        0 4712 2 0000000000000000 0\n";
-        let found = Listening {
-            port: 67,
-            uid: 1000,
-            inode: 4711,
-        };
-        assert_eq!(listening(udp, true), [found]);
-        let tcp = "  sl  local_address rem_address   st\n \
-            0: 00000000000000000000000000000000:1F9C 00000000000000000000000000000000:0000 0A 00000000:00000000 00:00000000 00000000     0        0 12 1 0 100 0 0 10 0\n";
-        let found = Listening {
-            port: 8092,
-            uid: 0,
-            inode: 12,
-        };
-        assert_eq!(listening(tcp, false), [found]);
-        for damaged in ["", "x\n", "h\n1: 2\n", "h\n 1: a:zz b 07 c d e f g h\n"] {
-            assert_eq!(listening(damaged, true), []);
-        }
+        let [bound, connected] = [(); 2].map(|()| UdpSocket::bind("127.0.0.1:0").unwrap());
+        connected.connect(bound.local_addr().unwrap()).unwrap();
+        assert!(is_among(&bound_udp(), &bound));
+        assert!(!is_among(&bound_udp(), &connected));
+        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+        let stream = TcpStream::connect(listener.local_addr().unwrap()).unwrap();
+        assert!(is_among(&listening_tcp(), &listener));
+        assert!(!is_among(&listening_tcp(), &stream));
     }
 
     #[test]
     fn a_port_of_this_process_is_nobody_elses() {
-        let socket = std::net::UdpSocket::bind("127.0.0.1:0");
+        let socket = UdpSocket::bind("127.0.0.1:0");
         let port = socket
             .as_ref()
             .map(|it| it.local_addr().map(|it| it.port()));

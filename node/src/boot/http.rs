@@ -448,24 +448,14 @@ fn wanted(request: &HeaderMap, etag: &str, length: u64) -> Wanted {
 }
 
 /// Reads one range. A request with several ranges or an invalid one gets the whole file, as the RFC allows.
-/// The crate `headers` does not fit: it drops a suffix that is longer than the file (RFC 9110 §14.1.2).
 fn part(range: &str, length: u64) -> Wanted {
-    let Some((first, last)) = range
-        .strip_prefix("bytes=")
-        .and_then(|range| range.trim().split_once('-'))
-    else {
+    let ranges = http_range_header::parse_range_header(range).ok();
+    let Some(ranges) = ranges.filter(|ranges| ranges.len() == 1) else {
         return Wanted::All;
     };
-    let range = match (first.parse::<u64>(), last.parse::<u64>()) {
-        (Ok(first), Ok(last)) if first <= last => first..last.saturating_add(1).min(length),
-        (Ok(first), Err(_)) if last.is_empty() => first..length,
-        (Err(_), Ok(count)) if first.is_empty() => length.saturating_sub(count)..length,
-        _ => return Wanted::All,
-    };
-    if range.is_empty() {
-        Wanted::Nothing
-    } else {
-        Wanted::Part(range)
+    match ranges.validate(length).as_deref() {
+        Ok([range]) => Wanted::Part(*range.start()..range.end().saturating_add(1)),
+        _ => Wanted::Nothing,
     }
 }
 
@@ -479,7 +469,7 @@ mod tests {
         check("bytes=0-0", Wanted::Part(0..1));
         check("bytes=2-5", Wanted::Part(2..6));
         check("bytes=2-", Wanted::Part(2..10));
-        check("bytes=2-99999999999999999999", Wanted::All);
+        check("bytes=2-99999999999999999999", Wanted::Part(2..10));
         check("bytes=2-18446744073709551615", Wanted::Part(2..10));
         check("bytes=-3", Wanted::Part(7..10));
         check("bytes=-30", Wanted::Part(0..10));

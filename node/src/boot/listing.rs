@@ -2,6 +2,16 @@
 
 use std::fmt::Write as _;
 
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
+
+/// All but slashes and the unreserved characters of RFC 3986 §2.3.
+const ENCODED: &AsciiSet = &NON_ALPHANUMERIC
+    .remove(b'-')
+    .remove(b'.')
+    .remove(b'_')
+    .remove(b'~')
+    .remove(b'/');
+
 /// The page for the folder at `path`. Names of folders end in a slash.
 pub(super) fn page(path: &str, names: impl IntoIterator<Item = String>) -> String {
     let path = escaped(path);
@@ -21,15 +31,7 @@ pub(super) fn page(path: &str, names: impl IntoIterator<Item = String>) -> Strin
 
 /// A path as part of a URL (RFC 3986 §2.1). Colons are encoded too, so that no name is taken for a scheme.
 pub(super) fn encoded(path: &str) -> String {
-    let mut encoded = String::with_capacity(path.len());
-    for byte in path.bytes() {
-        if byte.is_ascii_alphanumeric() || b"-._~/".contains(&byte) {
-            encoded.push(char::from(byte));
-        } else {
-            let _ = write!(encoded, "%{byte:02X}");
-        }
-    }
-    encoded
+    utf8_percent_encode(path, ENCODED).to_string()
 }
 
 /// Text between HTML tags.

@@ -1,6 +1,7 @@
 //! The URL layout: what a path means. The same for HTTP and TFTP.
 
 use muster_storage::model::{CONFIRM_INSTALL, Mac, Sha256, machine_of_iso_path};
+use percent_encoding::percent_decode_str;
 use uuid::Uuid;
 
 use super::names::{self, Config, Named};
@@ -269,7 +270,8 @@ pub(super) fn parameter(query: Option<&str>, name: &str) -> Option<String> {
         .split('&')
         .filter_map(|pair| pair.split_once('='))
         .find(|(key, _)| *key == name)
-        .and_then(|(_, value)| decode(value))
+        .and_then(|(_, value)| percent_decode_str(value).decode_utf8().ok())
+        .map(String::from)
 }
 
 /// DHCP's end option. This byte never occurs in UTF-8.
@@ -278,33 +280,12 @@ const END: u8 = 255;
 /// Decodes a path, and removes what firmware appends when it reads too far in a DHCP packet: the end option, or
 /// padding.
 fn name(path: &str) -> Option<String> {
-    let octets = octets(path)?;
+    // iPXE encodes more than it must.
+    let octets = Vec::from_iter(percent_decode_str(path));
     let name = octets.split(|octet| *octet == END).next()?;
     let name = std::str::from_utf8(name).ok()?;
     let fills = |c: char| c.is_whitespace() || c.is_control();
     Some(name.trim_end_matches(fills).to_owned())
-}
-
-fn decode(text: &str) -> Option<String> {
-    String::from_utf8(octets(text)?).ok()
-}
-
-/// Undoes percent-encoding (RFC 3986 §2.1): iPXE encodes more than it must.
-fn octets(text: &str) -> Option<Vec<u8>> {
-    if !text.contains('%') {
-        return Some(text.into());
-    }
-    let mut decoded = Vec::with_capacity(text.len());
-    let mut octets = text.bytes();
-    while let Some(octet) = octets.next() {
-        if octet == b'%' {
-            let digits = [octets.next()?, octets.next()?];
-            decoded.extend(hex::decode(digits).ok()?);
-        } else {
-            decoded.push(octet);
-        }
-    }
-    Some(decoded)
 }
 
 #[cfg(test)]
@@ -317,6 +298,16 @@ mod tests {
 
     fn check(path: &str, query: Option<&str>, expected: Option<Target>) {
         assert_eq!(Target::parse(path, query), expected, "{path} {query:?}");
+    }
+
+    #[test]
+    fn a_percent_sign_without_two_digits_stands_for_itself() {
+        for name in ["%", "%zz"] {
+            let loader = Target::Loader {
+                name: name.to_owned(),
+            };
+            check(&format!("/{name}"), None, Some(loader));
+        }
     }
 
     #[test]
@@ -496,8 +487,6 @@ mod tests {
             "/artifacts/a/",
             "/.hidden",
             "/%00",
-            "/%",
-            "/%zz",
             "/%ff",
             "/a\nb",
             "/a%00b",

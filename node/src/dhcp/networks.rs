@@ -17,7 +17,7 @@ impl Server {
     /// The networks on the interfaces that this node serves, each once.
     pub fn networks(&self) -> Vec<HostNetwork> {
         let served = self.options.interfaces.present().unwrap_or_default();
-        let gateways = gateways_in(&fs::read_to_string("/proc/net/route").unwrap_or_default());
+        let gateways = default_gateways();
         let dns_servers = dns_servers();
         let mut networks: Vec<HostNetwork> = Vec::new();
         for entry in interface_entries().into_iter().flatten() {
@@ -62,17 +62,10 @@ impl Server {
     }
 }
 
-/// The default gateways in the kernel's table of routes. It prints the bytes of an address as one native number.
-fn gateways_in(routes: &str) -> Vec<Ipv4Addr> {
-    let gateway = |line: &str| match line.split_whitespace().collect::<Vec<_>>()[..] {
-        [_interface, "00000000", gateway, ..] => u32::from_str_radix(gateway, 16).ok(),
-        _ => None,
-    };
-    routes
-        .lines()
-        .filter_map(gateway)
-        .map(|number| number.to_ne_bytes().into())
-        .collect()
+fn default_gateways() -> Vec<Ipv4Addr> {
+    let routes = procfs::net::route().into_iter().flatten();
+    let defaults = routes.filter(|route| route.destination.is_unspecified());
+    defaults.map(|route| route.gateway).collect()
 }
 
 /// The host's DNS servers that other hosts can use too.

@@ -3,6 +3,7 @@
 use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
+use backon::{BackoffBuilder as _, ExponentialBuilder};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use muster_client::guard;
@@ -27,6 +28,11 @@ const IDLE: Duration = Duration::from_millis(250);
 /// The first and the longest pause after a failure.
 const RETRY_MIN: Duration = Duration::from_millis(500);
 const RETRY_MAX: Duration = Duration::from_secs(15);
+
+const RETRIES: ExponentialBuilder = ExponentialBuilder::new()
+    .with_min_delay(RETRY_MIN)
+    .with_max_delay(RETRY_MAX)
+    .without_max_times();
 
 /// The most reverse domains in which a new leader looks for old records although it wants none there.
 const DOMAINS_PER_SUBNET_MAX: usize = 256;
@@ -53,7 +59,8 @@ pub async fn run(cluster: Cluster, settings: Zone, status: SharedStatus) {
     let starts = cluster.read(|state| starting_points(state, &settings.name));
     reconciler.queue.extend(starts);
     let mut reader = Reader::new(cluster.clone(), settings.name.clone(), status.clone());
-    let (mut pause, mut retry_at, mut report_at) = (RETRY_MIN, Instant::now(), Instant::now());
+    let mut pauses = RETRIES.build();
+    let (mut retry_at, mut report_at) = (Instant::now(), Instant::now());
     loop {
         let Ok(wanted) = reader.catch_up().await else {
             sleep(IDLE).await;
@@ -71,10 +78,10 @@ pub async fn run(cluster: Cluster, settings: Zone, status: SharedStatus) {
                 result.as_ref().err(),
             );
             match result {
-                Ok(has_worked) => (is_busy, pause) = (has_worked, RETRY_MIN),
+                Ok(has_worked) => (is_busy, pauses) = (has_worked, RETRIES.build()),
                 Err(_) => {
                     reconciler.connection.fail_over();
-                    (retry_at, pause) = (Instant::now() + pause, (pause * 2).min(RETRY_MAX));
+                    retry_at = Instant::now() + pauses.next().unwrap_or(RETRY_MAX);
                 }
             }
         }

@@ -4,6 +4,7 @@ use std::io;
 use std::path::Path;
 use std::time::Duration;
 
+use backon::{ExponentialBuilder, Retryable as _};
 use muster_api::auth;
 use muster_raft::{Cluster, Limits, Options, Start, Timing, belongs_to_cluster};
 use muster_types::random;
@@ -13,8 +14,11 @@ use super::settings::{Settings, peers, token_file};
 use super::{Error, system};
 use muster_config::ServeOptions;
 
-/// First and longest pause between attempts to join.
-const JOIN_PAUSE: (Duration, Duration) = (Duration::from_millis(250), Duration::from_secs(5));
+/// The pauses between attempts to join.
+const RETRIES: ExponentialBuilder = ExponentialBuilder::new()
+    .with_min_delay(Duration::from_millis(250))
+    .with_max_delay(Duration::from_secs(5))
+    .without_max_times();
 
 /// How often the token file is read while it is empty.
 const TOKEN_PAUSE: Duration = Duration::from_millis(250);
@@ -49,52 +53,52 @@ async fn join(
     options: &ServeOptions,
     settings: &Settings,
 ) -> Result<Cluster, Error> {
-    let (mut pause, longest) = JOIN_PAUSE;
     let peers = peers(options);
-    loop {
+    let path = token_file(options).unwrap_or(Path::new(""));
+    let attempt = || async {
         let start = Start::Join {
             peers: peers.clone(),
-            token: join_token(options).await,
+            token: join_token(path).await,
         };
-        match Cluster::start(cluster_options(data_dir, options, settings, start)).await {
-            Ok(cluster) => return Ok(cluster),
-            Err(error @ muster_raft::Error::TokenRefused) => return Err(error.into()),
+        Cluster::start(cluster_options(data_dir, options, settings, start)).await
+    };
+    let joined = attempt
+        .retry(RETRIES)
+        .when(|error| !matches!(error, muster_raft::Error::TokenRefused))
+        .notify(|error, _| match error {
             // Somebody may be copying the file at this moment.
-            Err(error @ muster_raft::Error::BadToken) => {
-                let file = token_file(options).unwrap_or(Path::new("")).display();
+            muster_raft::Error::BadToken => {
+                let file = path.display();
                 tracing::warn!(%error, %file, "cannot join the cluster yet; trying again");
             }
-            Err(error) => {
-                tracing::warn!(%error, ?peers, "cannot join the cluster yet; trying again");
-            }
-        }
-        tokio::time::sleep(pause).await;
-        pause = (pause * 2).min(longest);
-    }
+            _ => tracing::warn!(%error, ?peers, "cannot join the cluster yet; trying again"),
+        });
+    Ok(joined.await?)
 }
 
 /// Waits until somebody has written a token to the file, and reads it.
-async fn join_token(options: &ServeOptions) -> String {
-    let path = token_file(options).unwrap_or(Path::new(""));
+async fn join_token(path: &Path) -> String {
     let file = path.display();
-    let (mut pause, longest) = (TOKEN_PAUSE, JOIN_PAUSE.1);
+    let read = || async {
+        match tokio::fs::read_to_string(path).await {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(String::new()),
+            other => other,
+        }
+    };
     let mut told = false;
     loop {
-        match tokio::fs::read_to_string(path).await {
-            Ok(text) if !text.trim().is_empty() => return text.trim().to_owned(),
-            Err(error) if error.kind() != io::ErrorKind::NotFound => {
-                tracing::warn!(%file, %error, "cannot read the join token yet; trying again");
-                pause = (pause * 2).min(longest);
-            }
-            Ok(_) | Err(_) => {
-                if !told {
-                    tracing::info!(%file, "waiting for a join token");
-                    told = true;
-                }
-                pause = TOKEN_PAUSE;
-            }
+        let text = read.retry(RETRIES).notify(|error, _| {
+            tracing::warn!(%file, %error, "cannot read the join token yet; trying again");
+        });
+        let text = text.await.unwrap_or_default();
+        if !text.trim().is_empty() {
+            return text.trim().to_owned();
         }
-        tokio::time::sleep(pause).await;
+        if !told {
+            tracing::info!(%file, "waiting for a join token");
+            told = true;
+        }
+        tokio::time::sleep(TOKEN_PAUSE).await;
     }
 }
 
