@@ -68,38 +68,13 @@ pub struct Log {
     pub recent: RecentLog,
 }
 
-/// Targets of 0.6.0, and where their code is now.
-const MOVED_TARGETS: [(&str, &str); 6] = [
-    ("muster_api", "muster_site"),
-    ("muster_api::consoles", "muster_bmc_service::consoles"),
-    ("muster_api::controllers", "muster_bmc_service::readings"),
-    ("muster_api::delivery", "muster_journal::webhooks"),
-    ("muster_api::journal", "muster_journal"),
-    ("muster_node::power", "muster_bmc_service::power"),
-];
-
-/// Adds to a filter, so that it selects the same lines as with 0.6.0.
-fn with_moved_targets(filter: &str) -> String {
-    let mut directives = Vec::new();
-    for directive in filter.split(',').filter(|part| part.starts_with("muster_")) {
-        let (target, level) = directive.split_once('=').unwrap_or((directive, "trace"));
-        for (old, new) in MOVED_TARGETS {
-            let below = target
-                .strip_prefix(old)
-                .or(old.starts_with(target).then_some(""));
-            directives.extend(below.map(|below| format!("{new}{below}={level},")));
-        }
-    }
-    directives.concat() + filter
-}
-
 /// Logs to standard error until the result is dropped. A separate thread writes, so that a slow reader cannot block the
 /// node. Lines that do not fit the queue are dropped and counted.
 pub fn log(level: &str, format: LogFormat) -> Result<Log, Error> {
     let filter: EnvFilter = match level {
         // openraft logs each step, and each heartbeat that a dead peer misses. That is useful only for debugging it.
         "error" | "warn" | "info" | "debug" => format!("{level},openraft=error").parse()?,
-        other => with_moved_targets(other).parse()?,
+        other => other.parse()?,
     };
     let (lines, writer) = NonBlockingBuilder::default()
         .buffered_lines_limit(LINES_WAITING)
@@ -168,20 +143,4 @@ pub fn describe() {
         LINES_DROPPED,
         "Lines of the log that were dropped because they were not read in time"
     );
-}
-
-#[cfg(test)]
-mod tests {
-    use tracing::Level;
-    use tracing_subscriber::filter::Targets;
-
-    #[test]
-    fn a_filter_of_0_6_0_selects_the_code_that_has_moved() {
-        let filter =
-            super::with_moved_targets("warn,muster_node=info,muster_api::delivery::worker=debug");
-        let targets: Targets = filter.parse().unwrap();
-        assert!(targets.would_enable("muster_bmc_service::power::orders", &Level::INFO));
-        assert!(targets.would_enable("muster_journal::webhooks::worker", &Level::DEBUG));
-        assert!(!targets.would_enable("muster_journal::seal", &Level::INFO));
-    }
 }

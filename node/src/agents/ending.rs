@@ -9,7 +9,7 @@ use base64::prelude::{BASE64_STANDARD, Engine as _};
 use muster_raft::{Cluster, Keyring};
 use muster_storage::command::{JobCommand, StepReport};
 use muster_storage::model::{Environment, Log, NextAction, ReturnedFile, Sha256};
-use muster_storage::{Feature, Revision, State};
+use muster_storage::{Revision, State};
 use muster_types::agent::{Answer, Ending, MESSAGE_MAX, Ticket};
 use muster_types::mask::Mask;
 use uuid::Uuid;
@@ -104,7 +104,7 @@ fn awaited_for(
     let start = Revision(ticket.start);
     let machine = state.run_with_start(worker, ticket.job, start)?.machine;
     let is_awaited = state.awaits_report(ticket.job, machine, start)
-        || state.supports(Feature::JobSlots) && reboot_ticket(state, worker) == Some(ticket);
+        || reboot_ticket(state, worker) == Some(ticket);
     let is_foreign = state.is_foreign_script(ticket.job, machine, start, environment);
     (is_awaited && !is_foreign).then_some(machine)
 }

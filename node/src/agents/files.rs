@@ -13,8 +13,8 @@ use axum::body::Body;
 use axum::extract::{Path, Request, State as Shared};
 use futures::StreamExt as _;
 use muster_raft::{Cluster, Kept};
+use muster_storage::State;
 use muster_storage::model::ReturnedFile;
-use muster_storage::{Feature, State};
 use muster_types::agent::{Answer, Ending, LeftFile};
 use parking_lot::Mutex;
 use tokio::sync::Semaphore;
@@ -143,9 +143,6 @@ pub(super) async fn judge(
 }
 
 fn check(state: &State, files: &[LeftFile]) -> Result<(), String> {
-    if !state.supports(Feature::JobFiles) {
-        return Err(LeftFile::NEEDS_UPGRADE.to_owned());
-    }
     if !state.has_room_for_logs() {
         return Err("jobs have too many logs and files; end and delete some jobs".to_owned());
     }

@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 
 use muster_storage::command::JobCommand;
 use muster_storage::model::{AgentHost, AlertKind, real_serial, real_uuid};
-use muster_storage::{Feature, Mac, State};
+use muster_storage::{Mac, State};
 use muster_types::agent::Host;
 use parking_lot::Mutex;
 use uuid::Uuid;
@@ -76,7 +76,7 @@ pub(super) async fn check(
             return Ok(false);
         }
         state.check_host(machine, &host)?;
-        Ok(state.supports(Feature::AgentHosts))
+        Ok(true)
     };
     let verdict = agents.cluster.read(needs_binding);
     if verdict.map_err(|why| refuse(agents, machine, Shown::Credential, peer, why))? {
@@ -117,11 +117,9 @@ fn refuse(
             it.to_canonical().to_string()
         });
         tracing::warn!(%machine, %address, error = %why, "an agent on the wrong host is refused");
-        if agents.cluster.supports(Feature::AgentHosts) {
-            let why = format!("the agent at {address} was told: {why}");
-            let trouble = AlertKind::WrongHost { machine, why };
-            tokio::spawn(crate::alert::raise(agents.cluster.clone(), trouble));
-        }
+        let why = format!("the agent at {address} was told: {why}");
+        let trouble = AlertKind::WrongHost { machine, why };
+        tokio::spawn(crate::alert::raise(agents.cluster.clone(), trouble));
     }
     Refusal::forbidden(why)
 }

@@ -38,8 +38,6 @@ struct SavedCa {
     at: Instant,
     /// The digest of the next CA.
     next: Option<Sha256>,
-    /// Agents of 0.6.0 say nothing, and cannot take a new CA.
-    is_too_old: bool,
 }
 
 impl Calls {
@@ -53,7 +51,6 @@ impl Calls {
         let saved = SavedCa {
             at: Instant::now(),
             next: told.and_then(|told| told.next_ca_sha256.as_ref()?.parse().ok()),
-            is_too_old: told.is_none(),
         };
         self.0.lock().next_cas.insert(agent, saved);
     }
@@ -66,7 +63,6 @@ impl Calls {
                 agents.having.insert(*agent);
             } else if saved.at.elapsed().as_secs() < SILENCE_SECS {
                 agents.lacking.insert(*agent);
-                agents.too_old.extend(saved.is_too_old.then_some(*agent));
             }
         }
         agents

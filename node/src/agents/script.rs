@@ -6,7 +6,7 @@ use std::net::IpAddr;
 use muster_render::template::{self, NodeView, RenderContext, StepScript, nodes_for};
 use muster_storage::command::StepReport;
 use muster_storage::model::{Job, Run};
-use muster_storage::{Feature, Revision, State};
+use muster_storage::{Revision, State};
 use muster_types::agent::{Proxy, Script, Ticket};
 use serde_json::Value;
 use uuid::Uuid;
@@ -61,7 +61,7 @@ pub(super) async fn render(
             secrets: named,
             timeout_secs: task.timeout().into(),
             unstoppable: task.unstoppable,
-            takes_files: state.supports(Feature::JobFiles),
+            takes_files: true,
             proxy: proxy(state, job, run, &context.nodes),
         };
         Some((run.machine, rendering, script))

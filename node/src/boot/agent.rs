@@ -13,7 +13,7 @@ use muster_render::machine_token;
 use muster_storage::command::DiscoveryCommand;
 use muster_storage::model::{DiscoveryReport, Mac, Machine, Sha256};
 use muster_storage::state::{BootClient, BootTarget, DISCOVERY, Judgement};
-use muster_storage::{Actor, Feature, Proposal, State, Timestamp};
+use muster_storage::{Actor, Proposal, State, Timestamp};
 use muster_types::agent::{REPORT_MAX, Reply, Report, report_pause_secs};
 use tokio::time::timeout;
 
@@ -102,22 +102,11 @@ struct AgentInstruction {
 
 fn decide(
     state: &State,
-    mut sighting: DiscoveryReport,
+    sighting: DiscoveryReport,
     has_token: bool,
     now: Timestamp,
 ) -> Result<(Reply, Option<ReportWrite>), &'static str> {
     let source = sighting.source();
-    let needed = if source.is_ipv6() {
-        Feature::Ipv6
-    } else {
-        Feature::Discovery
-    };
-    if !state.supports(needed) {
-        return Err("this cluster cannot store reports yet; run `muster cluster finalize`");
-    }
-    for disk in &mut sighting.hardware.disks {
-        disk.firmware_raid &= state.supports(Feature::UnusableDisks);
-    }
     let (mac, subnet) = (sighting.mac, state.boot_subnet(source));
     let is_its = holds(state, mac, source);
     let (instruction, write) = match state.machine_with_mac(mac) {
@@ -129,7 +118,7 @@ fn decide(
                 return Err("this address does not belong to the NIC of the report");
             }
             // It has booted as a stranger, so without a token, and its BMC has told its MACs since.
-            let is_first = state.may_lack_macs(machine)
+            let is_first = machine.has_real_bmc()
                 && machine.bootenv == DISCOVERY
                 && state.inventory(machine.uuid).is_none();
             of_known(

@@ -225,7 +225,7 @@ mod tests {
     fn parsed(name: &str, params: &Value, path: &str) -> Value {
         let params = params.as_object().unwrap();
         let text = text(&State::default(), &machine(name), params, path, CLIENT).unwrap();
-        serde_yaml_ng::from_str(&text).unwrap()
+        serde_saphyr::from_str(&text).unwrap()
     }
 
     #[test]

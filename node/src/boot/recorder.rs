@@ -185,9 +185,7 @@ impl Recorder {
 
     fn take(&self, machine: Uuid, step: Step, visit: Visit, written: bool) {
         metrics::step(&step);
-        let Some(step) = self.cluster.read(|state| state.storable_step(step)) else {
-            return;
-        };
+        let step = step.shortened();
         let at = self.cluster.now();
         let cluster = self.cluster.cluster_id();
         let (trace, name) = self.cluster.read(|state| {

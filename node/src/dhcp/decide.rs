@@ -503,7 +503,7 @@ impl Case<'_> {
             lease.state == LeaseState::Bound && self.state.is_of(lease, &self.request.client)
         });
         match (holds, self.view.confirmed) {
-            (true, _) => Action::Propose(command(self.request.client_for_log(self.state))),
+            (true, _) => Action::Propose(command(self.request.client.clone())),
             (false, false) => Action::Confirm,
             (false, true) => Action::Silent(Reason::NotHolder),
         }
@@ -553,7 +553,7 @@ impl Case<'_> {
     }
 
     fn bind(&self, address: Ipv4Addr) -> Action {
-        let mut client = self.request.client_for_log(self.state);
+        let mut client = self.request.client.clone();
         if self.request.kind == MessageType::Discover {
             // With rapid commit too, the lease shall show that the client has just come to the network.
             client.requested = Some(address);

@@ -26,7 +26,7 @@ pub struct Links {
     pub relays: Vec<Seen>,
     /// Unexpected DHCP servers.
     pub intruders: Vec<Intruder>,
-    /// Interfaces on which both this node and another program on its host hand out addresses. A node of 0.7.0 does not tell.
+    /// Interfaces on which both this node and another program on its host hand out addresses. None if it does not run.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub contested: Option<Vec<String>>,
     /// Unknown machines for whose architecture there is no medium.

@@ -42,7 +42,7 @@ use muster_raft::Cluster;
 use muster_site::node::About;
 use muster_storage::command::DhcpClient;
 use muster_storage::model::{Member, NodeId};
-use muster_storage::{Command, Feature, State};
+use muster_storage::{Command, State};
 use muster_types::leases::DhcpStory;
 use muster_types::values::Fields;
 use serde_json::{Value, json};
@@ -386,13 +386,9 @@ async fn register(cluster: &Cluster, mut addresses: Vec<Ipv4Addr>) -> bool {
     let known = cluster.read(|state| {
         addresses.retain(|it| !state.is_service_address(*it));
         let member = state.member(cluster.node_id())?;
-        Some((
-            member.clone(),
-            state.schema(),
-            ipv6_addresses::to_register(state, &ipv6),
-        ))
+        Some((member.clone(), ipv6_addresses::to_register(state, &ipv6)))
     });
-    let Some((known, schema, addresses6)) = known else {
+    let Some((known, addresses6)) = known else {
         return false;
     };
     let mut member = Member {
@@ -400,10 +396,7 @@ async fn register(cluster: &Cluster, mut addresses: Vec<Ipv4Addr>) -> bool {
         addresses6,
         ..known.clone()
     };
-    // Older nodes do not know the field `macs`.
-    if Feature::FixedAddresses.is_in(schema)
-        && let Ok(Some(cards)) = interfaces::cards(known.address)
-    {
+    if let Ok(Some(cards)) = interfaces::cards(known.address) {
         member.macs = cards;
     }
     if member == known {

@@ -9,9 +9,9 @@ use std::net::{Ipv4Addr, SocketAddrV4};
 use std::sync::Arc;
 
 use dhcproto::v4::{MAGIC, MessageType, Opcode, OptionCode, borrowed};
+use muster_storage::Mac;
 use muster_storage::command::{DhcpClient, Traits};
 use muster_storage::model::Octets;
-use muster_storage::{Feature, Mac, State};
 use uuid::Uuid;
 
 use super::fqdn::{self, Fqdn};
@@ -156,15 +156,6 @@ pub struct Request {
 }
 
 impl Request {
-    /// The client, without what the cluster's schema cannot store. No class can ask for that either.
-    pub fn client_for_log(&self, state: &State) -> DhcpClient {
-        let mut client = self.client.clone();
-        if !state.supports(Feature::IpxeFeatures) {
-            client.traits.ipxe_features.clear();
-        }
-        client
-    }
-
     /// Reads a packet.
     pub fn parse(bytes: &[u8], arrival: Arrival) -> Result<Self, Malformed> {
         if bytes.len() < HEADER {

@@ -468,13 +468,13 @@ impl Service {
     }
 
     /// Adds the time when a packet came. A late RELEASE must not end a lease that the client has got since, and a late
-    /// REQUEST must not bind an address that it has released since. Older nodes do not know these fields.
+    /// REQUEST must not bind an address that it has released since.
     fn dated(&self, mut command: Command, received: Instant, xid: u32) -> Command {
         let ago = u64::try_from(received.elapsed().as_millis()).unwrap_or(u64::MAX);
         let at = Timestamp(self.cluster.now().0.saturating_sub(ago));
-        match (&mut command, self.cluster.read(State::schema)) {
-            (Command::Release { sent, .. }, 2..) => *sent = Some(at),
-            (Command::Bind(bind), 5..) => bind.sent = Some(Sent { at, xid }),
+        match &mut command {
+            Command::Release { sent, .. } => *sent = Some(at),
+            Command::Bind(bind) => bind.sent = Some(Sent { at, xid }),
             _ => {}
         }
         command

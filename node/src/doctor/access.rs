@@ -6,7 +6,7 @@ use muster_raft::{Cluster, Placement};
 use muster_site::certificates::{self, Covered};
 use muster_storage::journal::{Receiver, Stream};
 use muster_storage::model::{Certificate, Provider, Settings, Token, User, Webhook};
-use muster_storage::{Feature, State, Timestamp};
+use muster_storage::{State, Timestamp};
 
 /// A token counts as in use for so many seconds after a request, so that monthly jobs count.
 const IN_USE_SECS: u64 = 32 * 86_400;
@@ -16,8 +16,6 @@ const IN_USE_SECS: u64 = 32 * 86_400;
 pub struct Access {
     /// When this was so.
     pub now: Timestamp,
-    /// Whether the cluster's schema has no roles yet.
-    pub roles_are_off: bool,
     /// The settings.
     pub settings: Settings,
     /// Names of the site with a certificate of the company.
@@ -58,7 +56,6 @@ impl Access {
             let oldest = state.journal_files(Stream::Audit).next();
             Self {
                 now,
-                roles_are_off: !state.supports(Feature::Roles),
                 settings: state.settings().clone(),
                 covered: certificates::coverage(state, now),
                 unused_certificates: unused.collect(),

@@ -1,4 +1,4 @@
-//! What is known of a site and its nodes. What a node of an older version does not tell is left as it
+//! What is known of a site and its nodes. What a node of another version does not tell is left as it
 //! is by default, and judged to be in order.
 
 use std::collections::BTreeMap;
@@ -254,7 +254,7 @@ pub struct Node {
     pub certificate_days: Option<i64>,
     /// Its links.
     pub links: Links,
-    /// Its IPv6 addresses and its DHCPv6 service. A node of 0.5.0 does not tell.
+    /// Its IPv6 addresses and its DHCPv6 service. A witness has none.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub ipv6: Option<NodeIpv6>,
     /// Where it cannot serve DNS, and why.

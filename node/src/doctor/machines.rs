@@ -9,7 +9,7 @@ use muster_storage::model::{
     PoolPhase, Pooled, PowerPhase, Zone,
 };
 use muster_storage::state::{Budget, DISCOVERY, MachineStatus, PendingAction};
-use muster_storage::{Feature, State, Timestamp};
+use muster_storage::{State, Timestamp};
 use muster_types::lifecycle::StatusFlag;
 
 /// Each release that would fail or is doubtful has to be planned, so no more than these are reported.
@@ -324,14 +324,12 @@ impl Machines {
                 })
                 .collect(),
             pending_after_restore: state.pending_after_restore(),
-            unprotected: match state.supports(Feature::MachineUses)
-                && !state.settings().protect_in_use
-            {
-                true => state
+            unprotected: match state.settings().protect_in_use {
+                true => 0,
+                false => state
                     .all::<Machine>()
                     .filter(|machine| !state.uses_of(machine).is_empty())
                     .count(),
-                false => 0,
             },
             discovered: state.all_discovered().len(),
             short_budgets: (Budget::ALL.into_iter())

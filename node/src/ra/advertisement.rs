@@ -50,8 +50,7 @@ pub struct Router {
 }
 
 impl Router {
-    /// None if the advertisement is invalid (§6.1.2), or that of a node. Nodes are recognised by their message, because
-    /// those of 0.6.0 send from the addresses of their hosts.
+    /// None if the advertisement is invalid (§6.1.2), or that of a node. Nodes are recognised by their message.
     pub(super) fn read(message: &[u8], from: Ipv6Addr) -> Option<Self> {
         let (header, mut rest) = message.split_first_chunk::<16>()?;
         let [ROUTER_ADVERTISEMENT, 0, _, _, _, flags, high, low, ..] = *header else {

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use muster_raft::{Keyring, Purpose};
 use muster_storage::command::ClaimCommand;
 use muster_storage::model::MachineClaim;
-use muster_storage::{Command, Feature, NodeId, State, Timestamp};
+use muster_storage::{Command, NodeId, State, Timestamp};
 
 /// How many claims are handled at a time, so that the other housekeeping gets its turn.
 const CLAIMS_MAX: usize = 64;
@@ -26,9 +26,6 @@ pub fn expiries(state: &State, node: NodeId, now: Timestamp, led_secs: u64) -> V
 
 /// Encrypts the plain values of secure params. The write that declares a param does not, so no claim can block it.
 pub fn encryptions(state: &State, keyring: &Keyring) -> Vec<Command> {
-    if !state.supports(Feature::MachineUses) {
-        return Vec::new();
-    }
     let secure = state.declared().filter(|param| param.secure);
     let secure = Vec::from_iter(secure.map(|param| param.name.as_str()));
     let commands = state

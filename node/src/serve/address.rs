@@ -108,7 +108,7 @@ fn listed(host: &[HostAddress]) -> String {
 /// Where a member was when it last ran.
 struct Recorded {
     address: IpAddr,
-    /// Unknown if that was with 0.5.0.
+    /// Unknown if the data directory does not record it.
     interface: Option<String>,
     /// What else the host had. None of these is the new address of a renumbered host.
     other_addresses: Vec<IpAddr>,

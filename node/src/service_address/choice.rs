@@ -25,8 +25,8 @@ impl Standing {
         (self.linked, self.quorum, self.serving)
     }
 
-    /// The standing of a node with these lacks. They count by way of `serving`, because nodes of 0.4.0 know no other
-    /// field. If two nodes ranked each other differently, each could wait for the other.
+    /// The standing of a node with these lacks. They count by way of `serving`, so that all nodes compare the same
+    /// fields. If two nodes ranked each other differently, each could wait for the other.
     pub fn among(self, peers: &[Claim], lacks: Lacks) -> Self {
         let serves_more = |peer: &Claim| {
             // A peer that drains is still better than a node from which nothing boots.
@@ -48,7 +48,7 @@ impl Standing {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Lacks {
-    /// Its health is worse than that of its peers, so its answers may be out of date. Nodes of 0.5.0 do not say this.
+    /// Its health is worse than that of its peers, so its answers may be out of date.
     pub replication: bool,
     pub dhcp: bool,
     pub dns: bool,
@@ -67,8 +67,6 @@ pub struct Claim {
     pub stranger: Option<Mac>,
     /// The files in its loader directory, if it is the holder and they are few.
     pub loaders: Option<Vec<String>>,
-    /// Nodes of 0.4.0 do not say this.
-    #[serde(default)]
     pub lacks: Lacks,
 }
 
@@ -208,16 +206,6 @@ mod tests {
             let own = fit(3).among(&[peer], NO_DNS);
             assert_eq!(own, fit(3), "{standing:?} {lacks:?}");
         }
-    }
-
-    #[test]
-    fn the_claim_of_an_older_node_is_understood() {
-        let older = r#"{"address": "10.77.0.10", "holder": null, "stranger": null, "loaders": null,
-            "standing": {"Ok": {"linked": true, "quorum": true, "serving": true, "node": NODE}}}"#;
-        let older = older.replace("NODE", &serde_json::to_string(&NodeId(1)).unwrap());
-        let claim: Claim = serde_json::from_str(&older).unwrap();
-        assert_eq!(claim.standing, Ok(fit(1)));
-        assert_eq!(claim.lacks, Lacks::default());
     }
 
     #[test]

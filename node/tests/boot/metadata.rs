@@ -101,7 +101,7 @@ async fn a_machine_gets_no_name_of_another_and_keeps_the_params_of_the_site() {
 async fn machine_reads_what_it_is_told_with_its_token_only() {
     let site = site().await;
     let token = token(&site).await.unwrap();
-    let yaml = |text: &str| serde_yaml_ng::from_str::<Value>(text).unwrap();
+    let yaml = |text: &str| serde_saphyr::from_str::<Value>(text).unwrap();
     for name in [
         "meta-data",
         "user-data",

@@ -142,7 +142,7 @@ fn run(command: &mut Command) -> String {
 }
 
 fn layout(yaml: &str) -> Value {
-    json!({"install-storage": serde_yaml_ng::from_str::<Value>(yaml).unwrap()})
+    json!({"install-storage": serde_saphyr::from_str_with_options::<Value>(yaml, serde_saphyr::serde_yaml!()).unwrap()})
 }
 
 fn layout_of_the_guide() -> Value {

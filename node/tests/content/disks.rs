@@ -4,8 +4,7 @@
 use std::fs;
 use std::process::Command;
 
-use muster_storage::model::{DiskChoice, Hardware};
-use muster_storage::schema::CURRENT;
+use muster_storage::model::{ChooseDisks as _, DiskChoice, Hardware};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
@@ -30,7 +29,8 @@ const SEVERAL: &str = r"
 
 /// The names of the chosen disks, or the report of failure.
 fn choose(site: &Site, disks: &str, wanted: &str) -> Result<String, String> {
-    let wanted: Option<Value> = serde_yaml_ng::from_str(wanted).unwrap();
+    let wanted: Option<Value> =
+        serde_saphyr::from_str_with_options(wanted, serde_saphyr::serde_yaml!()).unwrap();
     let dir = TempDir::new().unwrap();
     let params = wanted
         .as_ref()
@@ -40,7 +40,7 @@ fn choose(site: &Site, disks: &str, wanted: &str) -> Result<String, String> {
     names.iter_mut().for_each(|names| names.sort_unstable());
     // The agent has no udev, and so lacks this serial and knows no multipath daemon.
     let needs_udev = disks == HELD_PATHS || json!(wanted).to_string().contains("TWIN12");
-    match reported_hardware(&dir).choose_disks(wanted.as_ref(), CURRENT) {
+    match reported_hardware(&dir).choose_disks(wanted.as_ref()) {
         _ if needs_udev => {}
         DiskChoice::Erases(predicted) => assert_eq!(
             Some(predicted.iter().map(|disk| disk.name.as_str()).collect()),

@@ -34,7 +34,11 @@ pub fn folder(path: &str) -> PathBuf {
 }
 
 pub fn yaml<T: DeserializeOwned>(path: &Path) -> T {
-    serde_yaml_ng::from_str(&fs::read_to_string(path).unwrap()).unwrap()
+    serde_saphyr::from_str_with_options(
+        &fs::read_to_string(path).unwrap(),
+        serde_saphyr::serde_yaml!(),
+    )
+    .unwrap()
 }
 
 /// What is in a directory, in order.

@@ -6,7 +6,6 @@ use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
 
 use muster_storage::model::Param;
-use serde::Deserialize as _;
 use serde_json::{Value, json};
 
 use crate::folders::{System, VALUES, merged, systems, yaml};
@@ -150,8 +149,9 @@ impl Renderer {
 
     fn case(&self, system: System, dir: &Path) -> Rendering {
         let text = fs::read_to_string(dir.join("site.yaml")).unwrap();
-        let documents = serde_yaml_ng::Deserializer::from_str(&text);
-        let documents = documents.map(|it| Value::deserialize(it).unwrap());
+        let documents =
+            serde_saphyr::iter_from_str_with_options::<Value>(&text, serde_saphyr::serde_yaml!());
+        let documents = documents.map(Result::unwrap);
         let (machines, others): (Vec<_>, Vec<_>) =
             documents.partition(|it| it["kind"] == "machine");
         if !others.is_empty() {

@@ -122,7 +122,9 @@ fn scripts_in(path: &str, text: &str) -> Vec<String> {
                 .collect()
         }
         "user-data" => {
-            let answers: Value = serde_yaml_ng::from_str(text).unwrap_or_default();
+            let answers: Value =
+                serde_saphyr::from_str_with_options(text, serde_saphyr::serde_yaml!())
+                    .unwrap_or_default();
             let stages =
                 ["early-commands", "late-commands"].map(|stage| &answers["autoinstall"][stage]);
             let commands = stages.into_iter().filter_map(Value::as_array).flatten();

@@ -1,11 +1,10 @@
 //! What subnets have for taking over from another server: `exact_boot_data`, and classes by the features of iPXE.
 
 use muster_node::dhcp::compare::Case;
-use muster_node::dhcp::decide::Action;
-use muster_storage::model::{Class, Octets, schema};
+use muster_storage::model::Octets;
 use muster_types::dhcp::Exchange;
 
-use crate::world::{MAC, NODE, OTHER, Packet, Read, World, decline, ip};
+use crate::world::{MAC, NODE, OTHER, Packet, Read, World, ip};
 
 const LAB: &str = "kind: subnet, name: lab, cidr: 10.77.0.0/24, pools: [10.77.0.100-10.77.0.199]";
 
@@ -100,27 +99,6 @@ fn a_class_is_for_a_feature_of_ipxe() {
         world.reply(&with_http(Packet::select(MAC, address))).yiaddr,
         address
     );
-}
-
-#[test]
-fn a_cluster_with_an_older_schema_writes_no_features_of_ipxe() {
-    let mut world = World::with(|subnet| {
-        subnet.classes.push(Class {
-            name: "all".to_owned(),
-            ..Class::default()
-        });
-    });
-    let address = ip("10.77.0.100");
-    for packet in [
-        Packet::select(MAC, address).ipxe(),
-        decline(MAC, address).ipxe(),
-    ] {
-        let Action::Propose(command) = world.decide(&packet) else {
-            panic!("nothing is proposed");
-        };
-        assert_eq!(schema::needs(&command), 1, "{command:?}");
-        assert!(world.apply(command).result.is_ok());
-    }
 }
 
 #[test]

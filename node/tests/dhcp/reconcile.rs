@@ -134,7 +134,7 @@ fn boots_that_come_to_nothing_are_told_of() {
 
 #[test]
 fn the_schema_is_raised_a_day_after_all_nodes_know_it_if_that_is_sure() {
-    let mut world = World::new();
+    let mut world = World::before_upgrade();
     let members: Vec<Member> = world.state.members().cloned().collect();
     for member in members {
         world.apply(Command::UpdateMember(Box::new(Member {

@@ -1,6 +1,5 @@
 //! When firmware is told to load the shim or GRUB of a medium.
 use crate::world::*;
-use muster_storage::Command;
 use serde_json::{Value, json};
 
 fn put(world: &mut World, object: Value) {
@@ -10,11 +9,6 @@ fn put(world: &mut World, object: Value) {
 /// The systems `a` and `b`, and a machine with these fields.
 fn world(mut machine: Value) -> World {
     let mut world = World::new();
-    for mut member in Vec::from_iter(world.state.members().cloned()) {
-        member.max_schema = 3;
-        world.apply(Command::UpdateMember(Box::new(member)));
-    }
-    world.apply(Command::RaiseSchema { to: 3 });
     put(
         &mut world,
         json!({"artifact": {"path": "iso", "size": 9, "sha256": "ab".repeat(32)}}),

@@ -5,9 +5,9 @@ use muster_input::params::ssh_keys;
 use muster_raft::Keyring;
 use muster_render::machine_token;
 use muster_render::template::{self, Job, NodeView, RenderContext};
+use muster_storage::State;
 use muster_storage::model::{self, BIOS_PARAM, Machine, RenderedFile, bios_passwords};
 use muster_storage::state::Kept;
-use muster_storage::{Feature, State};
 use serde_json::{Map, Value};
 use uuid::Uuid;
 
@@ -209,7 +209,7 @@ fn withhold(params: &mut Map<String, Value>, secret: &str) {
 /// Removes the site-wide secrets for a machine in a pool. A free one counts too, because its last holder may still have
 /// a token of its boot. Those that an install uses are in the files of its bootenv.
 fn withhold_from_tenant(state: &State, machine: &Machine, params: &mut Map<String, Value>) {
-    if !state.supports(Feature::MachineUses) || state.pooled(machine.uuid).is_none() {
+    if state.pooled(machine.uuid).is_none() {
         return;
     }
     for (name, found) in state.params(Some(machine)) {
@@ -223,7 +223,7 @@ fn withhold_from_tenant(state: &State, machine: &Machine, params: &mut Map<Strin
 /// its token, which travels in clear text, would be enough to read them.
 fn withhold_secrets(state: &State, machine: &Machine, params: &mut Map<String, Value>) {
     let bootenv = state.bootenv(&machine.bootenv);
-    // The built-in bootenv `image` had no such file in 0.6.0, so sites may rely on its `params.json`.
+    // The manual makes an exception for the built-in bootenv `image`, because sites rely on its `params.json`.
     let pack = state.content_with(model::ObjectKind::Bootenv, &machine.bootenv);
     let is_image = pack.is_some_and(|pack| pack.name == "image");
     let is_restricting = |file: &RenderedFile| {

@@ -170,9 +170,8 @@ impl Service {
             return;
         };
         let now = Instant::now();
-        let client = request.client_for_log(state);
         let mut probes = self.prober.probes();
-        if probes.begin((way, address), &client, &subnet.name, now) {
+        if probes.begin((way, address), &request.client, &subnet.name, now) {
             // If there is no room, the probe is left out: nothing depends on it.
             let _ = asker.try_send((now, address));
         }

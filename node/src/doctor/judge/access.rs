@@ -28,15 +28,6 @@ pub fn findings(access: &Access) -> Vec<Finding> {
 
 fn settings(access: &Access) -> Vec<Finding> {
     let (settings, mut findings) = (&access.settings, Vec::new());
-    if access.roles_are_off {
-        findings.push(found(
-            Severity::Warning,
-            "roles",
-            "roles and the audit log are off until the upgrade is finalized",
-            "every user is an administrator, and nothing records who did what",
-            "upgrade all nodes, then run `muster cluster finalize`",
-        ));
-    }
     if settings
         .default_roles
         .iter()

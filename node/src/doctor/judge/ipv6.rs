@@ -3,8 +3,6 @@
 use std::collections::BTreeSet;
 use std::net::Ipv6Addr;
 
-use muster_storage::model::RelayInterface;
-
 use super::super::facts::{ClusterFacts, Node};
 use super::super::ipv6::{NodeIpv6, ServedSubnet6};
 use super::cluster::MANY;
@@ -77,7 +75,7 @@ fn sockets(ipv6: &NodeIpv6) -> impl Iterator<Item = Finding> {
 
 fn relays(ipv6: &NodeIpv6) -> impl Iterator<Item = Finding> {
     let links = ipv6.dhcp6.unknown_links.iter();
-    links.filter(|link| !link.is_unicast_link_local()).take(MANY).map(|link| {
+    links.take(MANY).map(|link| {
         let prefix = Ipv6Addr::from_bits(link.to_bits() >> 64 << 64);
         let finding =
             format!("a relay forwards DHCPv6 requests from the link of {link}, but no subnet6 contains this address");
@@ -93,17 +91,9 @@ fn relays(ipv6: &NodeIpv6) -> impl Iterator<Item = Finding> {
 }
 
 fn link_local_relays(ipv6: &NodeIpv6) -> impl Iterator<Item = Finding> {
-    // A node of 0.6.0 reports only the address.
-    let links = ipv6.dhcp6.unknown_links.iter();
-    let by_address = links
-        .filter(|link| link.is_unicast_link_local())
-        .map(|link| RelayInterface {
-            interface_id: None,
-            link_address: Some(*link),
-        });
-    let interfaces = ipv6.dhcp6.unlisted_relays.iter().cloned().chain(by_address);
+    let interfaces = ipv6.dhcp6.unlisted_relays.iter();
     interfaces.take(MANY).map(|interface| {
-        let entry = serde_json::to_string(&interface).unwrap_or_default();
+        let entry = serde_json::to_string(interface).unwrap_or_default();
         let finding = format!("a DHCPv6 relay gives only a link-local link address, and no subnet6 lists its interface {entry}");
         found(
             Severity::Warning,

@@ -42,12 +42,9 @@ pub struct Progress {
     pub server: IpAddr,
     pub client: SocketAddr,
     pub is_over: bool,
-    /// Whether the client has yet to acknowledge the options. Nodes of 0.5.0 do not say this.
-    #[serde(default)]
+    /// Whether the client has yet to acknowledge the options.
     pub is_negotiating: bool,
     path: String,
-    /// Nodes of 0.5.0 do not say this.
-    #[serde(default)]
     mode: Mode,
     etag: String,
     /// The file itself, if it was rendered. Another node would render other bytes.

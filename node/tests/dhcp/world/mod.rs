@@ -13,6 +13,7 @@ use muster_storage::model::{
     Lease, Machine, Member, NodeId, Object, ObjectKind, Octets, Reservation, Settings, Sha256,
     Subnet,
 };
+use muster_storage::schema;
 use muster_storage::state::Claim;
 use muster_storage::{
     Actor, Command, Effect, Entry, Mac, Outcome, Proposal, RequestId, Revision, State, Timestamp,
@@ -77,7 +78,7 @@ fn proposal(command: Command) -> Proposal {
     )
 }
 
-fn member(name: &str, address: Ipv4Addr, max_schema: u16) -> Member {
+fn member(name: &str, address: Ipv4Addr, schema: u16) -> Member {
     Member {
         id: NodeId(0),
         name: name.to_owned(),
@@ -86,8 +87,8 @@ fn member(name: &str, address: Ipv4Addr, max_schema: u16) -> Member {
         api_port: 8092,
         boot_port: 8091,
         version: "0".to_owned(),
-        min_schema: 1,
-        max_schema,
+        min_schema: schema,
+        max_schema: schema,
         key_hash: Sha256([0; 32]),
         identifiers: vec![address],
         macs: Vec::new(),
@@ -105,21 +106,27 @@ impl World {
 
     /// The subnet `lab`, changed.
     pub fn with(change: impl FnOnce(&mut Subnet)) -> Self {
-        Self::with_schema(1, change)
+        Self::with_schema(schema::CURRENT, change)
     }
 
-    /// A cluster with the newest schema, the subnet `lab`, and the objects of a YAML list.
+    /// As [`World::new`], with nodes of the previous release.
+    pub fn before_upgrade() -> Self {
+        Self::with_schema(schema::CURRENT - 1, |_| {})
+    }
+
+    /// The subnet `lab`, and the objects of a YAML list.
     pub fn of(objects: &str) -> Self {
-        let mut world = Self::with_schema(muster_storage::model::schema::CURRENT, |_| {});
+        let mut world = Self::new();
         world.write(objects);
         world
     }
 
     /// Writes the objects of a YAML list.
     pub fn write(&mut self, objects: &str) {
-        for mut fields in
-            serde_yaml_ng::from_str::<Vec<serde_json::Map<String, serde_json::Value>>>(objects)
-                .unwrap()
+        for mut fields in serde_saphyr::from_str_with_options::<
+            Vec<serde_json::Map<String, serde_json::Value>>,
+        >(objects, serde_saphyr::serde_yaml!())
+        .unwrap()
         {
             let kind: ObjectKind = fields
                 .remove("kind")

@@ -2,6 +2,7 @@
 
 use std::net::Ipv6Addr;
 
+use muster_storage::model::RelayInterface;
 use muster_types::cluster::ServiceAddress;
 
 use super::*;
@@ -173,10 +174,15 @@ fn a_node_says_why_it_serves_no_dhcp6() {
                 &["error dhcp6 a: the site serves IPv6 subnets, but the node has no"],
             ),
             (
-                |site| first_node(site).dhcp6.unknown_links = vec!["fe80::1".parse().unwrap()],
+                |site| {
+                    first_node(site).dhcp6.unlisted_relays = vec![RelayInterface {
+                        interface_id: None,
+                        link_address: Some("fe80::1".parse().unwrap()),
+                    }]
+                },
                 &[r#"add `{"link_address":"fe80::1"}` to `relay_interfaces`"#],
             ),
-            // A node of 0.5.0.
+            // A witness tells nothing of IPv6.
             (|site| site.nodes[0] = node("a"), &[]),
         ],
     );
