@@ -15,21 +15,12 @@ impl Draft {
         let record = state.object(self.kind, self.key()?)?;
         let stored = record.object.clone().without_secrets(|_| false).fields();
         // A content pack is replaced as a whole.
-        let is_kept =
-            self.kind != ObjectKind::Content && keep_stored(self.kind, &stored, &mut self.fields);
+        let is_kept = self.kind != ObjectKind::Content
+            && fill(shapes(self.kind), &mut self.fields, &stored, |_, stored| {
+                stored.clone()
+            });
         is_kept.then_some(record.revision)
     }
-}
-
-/// Adds the stored fields that older programs cannot know, where `fields` lacks them. Returns whether there were any.
-pub fn keep_stored(kind: ObjectKind, stored: &Fields, fields: &mut Fields) -> bool {
-    fill(shapes(kind), fields, stored, |_, stored| stored.clone())
-}
-
-/// The fields of a kind that older programs cannot know.
-pub fn newer_fields(kind: ObjectKind) -> Vec<&'static str> {
-    let kept = shapes(kind).iter().filter(|(_, shape)| shape.is_kept);
-    kept.map(|(name, _)| name.as_str()).collect()
 }
 
 /// Adds the empty value of each stored field that a PUT of `fields` would keep, so that it removes them.

@@ -470,7 +470,7 @@ fn explain(path: &str, error: &serde_json::Error) -> Problem {
     }
 }
 
-/// What is said of a required field that is missing. Clients of 0.5.0 look for these words.
+/// What is said of a required field that is missing.
 pub(crate) const MISSING: &str = "is missing";
 
 fn missing_field(field: &str) -> Problem {

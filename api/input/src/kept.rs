@@ -2,14 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use muster_model::access::ADMIN;
 use muster_model::{
-    BIOS_PARAM, Feature, HIDDEN, Object, ObjectKind, Params, Revision, Sealed, State, User,
-    Webhook, bios_passwords,
+    BIOS_PARAM, HIDDEN, Object, ObjectKind, Params, Revision, Sealed, State, User, Webhook,
+    bios_passwords,
 };
 use muster_types::fields::lookup;
 use muster_types::{Problem, ProblemReason};
-use serde_json::{Map, Value, json};
+use serde_json::{Map, Value};
 
 use super::{Draft, PASSWORD, PASSWORD_HASH};
 use crate::draft::MISSING;
@@ -19,13 +18,6 @@ impl Draft {
     /// Puts back the secrets that were hidden when the object was read. So people can read an object, edit it and
     /// write it. Returns the revision of the object that the secrets came from, if there were any.
     pub fn keep_secrets(&mut self, state: &State) -> Option<Revision> {
-        if self.kind == ObjectKind::User
-            && !state.supports(Feature::Roles)
-            && self.fields.get("roles") == Some(&json!([ADMIN]))
-        {
-            // Roles cannot be stored yet, and finalizing gives this one to every user.
-            self.fields.remove("roles");
-        }
         let record = state.object(self.kind, self.key()?)?;
         // First, because other secrets stay only if the URL is the same.
         let has_credentials = secrets::put_back(&mut self.fields, &record.object);
@@ -249,31 +241,17 @@ fn lacking_own_secret(state: &State, object: &Object) -> Option<Problem> {
 }
 
 fn against_user(state: &State, user: &User) -> Option<Problem> {
-    const ADVICE: &str = "first upgrade all nodes and run `muster cluster finalize`";
     if user.password_hash == HIDDEN {
-        Some(missing_secret(PASSWORD, MISSING))
-    } else if state.supports(Feature::Roles) {
-        // Programs of 0.2.0 name no roles, and have never meant a robot.
-        let is_new = state.user(&user.name).is_none();
-        (is_new && user.is_robot() && user.roles.is_none()).then(|| {
-            missing_secret(
-                PASSWORD,
-                format!("{MISSING}; to create a service account, give `roles` instead"),
-            )
-        })
-    } else if user.roles.is_some() {
-        Some(Problem::invalid(
-            "roles",
-            format!("this cluster cannot limit users yet; {ADVICE}"),
-        ))
-    } else {
-        user.is_robot().then(|| {
-            missing_secret(
-                PASSWORD,
-                format!("{MISSING}; to create a service account, {ADVICE}"),
-            )
-        })
+        return Some(missing_secret(PASSWORD, MISSING));
     }
+    // Without roles, the password was more likely forgotten.
+    let is_new = state.user(&user.name).is_none();
+    (is_new && user.is_robot() && user.roles.is_none()).then(|| {
+        missing_secret(
+            PASSWORD,
+            format!("{MISSING}; to create a service account, give `roles` instead"),
+        )
+    })
 }
 
 /// The problem of a field whose secret the client has to supply.

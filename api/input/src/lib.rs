@@ -21,7 +21,7 @@ pub mod user_data;
 pub mod yaml;
 
 pub use coercion::{Empty, fit_object, required, shapes, typed};
-pub use compat::{keep_nothing, keep_stored, newer_fields, retain_known};
+pub use compat::{keep_nothing, retain_known};
 pub use draft::{Draft, PASSWORD, PASSWORD_HASH, SOURCE_ID_LABEL, parse, read_as, secret_field};
 pub use findings::{Finding, Repeated, listed, outdated_advice, refusal, repeated};
 pub use kept::{lacking, missing_secret, no_value};

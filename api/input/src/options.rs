@@ -15,7 +15,7 @@ pub use muster_model::is_host_name;
 use muster_model::state::addresses_in;
 use muster_model::{Class, Loader, Machine, Object, Reservation, State, Subnet};
 pub(crate) use names::plain;
-pub use names::{is_of_isc_alone, name_of, number_of};
+pub use names::{name_of, number_of};
 pub use sending::{PXELINUX, always_sent_code, broadcast_address, is_sent_by_proxy};
 
 /// The option with the DNS servers.

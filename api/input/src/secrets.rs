@@ -135,14 +135,6 @@ pub fn with_hidden_parts(fields: &Fields) -> impl Iterator<Item = &String> {
     hidden.map(|(name, _)| name)
 }
 
-/// Whether [`hide`] has hidden something in these fields. Nodes up to 0.5.0 would store the placeholder.
-pub fn has_hidden(kind: ObjectKind, fields: &Fields) -> bool {
-    let mut whole = credential_fields(kind)
-        .iter()
-        .filter_map(|name| fields.get(*name));
-    whole.any(|value| *value == HIDDEN) || with_hidden_parts(fields).next().is_some()
-}
-
 /// Whether a field of this map is [`HIDDEN`], as a whole or in part.
 pub fn is_hidden(fields: &Fields, name: &str) -> bool {
     let is_hidden = |value: &Value| {

@@ -59,12 +59,6 @@ pub fn number_of(name: &str) -> Option<u8> {
     NAMES.get(&plain(name)).copied()
 }
 
-/// Whether only ISC has this name for an option. Versions up to 0.3.0 do not know such names.
-pub fn is_of_isc_alone(name: &str) -> bool {
-    number_of(name)
-        .is_some_and(|code| plain(name) != plain(&format!("{:?}", OptionCode::from(code))))
-}
-
 /// ISC's name of an option, or else its number.
 pub fn name_of(code: u8) -> String {
     static BY_CODE: LazyLock<BTreeMap<u8, &str>> = LazyLock::new(|| {
