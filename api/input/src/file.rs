@@ -73,20 +73,12 @@ fn too_large(path: &Path, limit: usize) -> Error {
 
 /// A text from a file or standard input.
 pub fn text(path: &Path) -> Result<String, Error> {
-    let bytes = bytes(path, BODY_MAX)?;
-    decoded(path, &bytes)
+    text_within(path, BODY_MAX)
 }
 
-/// A text that another server reads or writes. Its comments and host names may be in any encoding.
-pub fn any_text(path: &Path, limit: usize) -> Result<String, Error> {
-    let bytes = bytes(path, limit)?;
-    decoded(path, &bytes).or_else(|error| match bytes.contains(&0) {
-        true => Err(error),
-        false => Ok(String::from_iter(bytes.utf8_chunks().flat_map(|it| {
-            let latin_1 = it.invalid().iter().copied().map(char::from);
-            it.valid().chars().chain(latin_1)
-        }))),
-    })
+/// As [`text`], if it has at most `limit` bytes.
+pub fn text_within(path: &Path, limit: usize) -> Result<String, Error> {
+    decoded(path, &bytes(path, limit)?)
 }
 
 /// The text in the bytes of a file.

@@ -2,26 +2,36 @@
 //! take for a number, a date or a boolean is in quotes.
 
 use muster_model::ObjectKind;
+use serde::{Serialize, Serializer};
 use serde_json::{Map, Value, json};
+use serde_saphyr::DoubleQuoted;
 
 /// Words that some readers or people do not take for text.
 const WORDS: [&str; 10] = [
     "y", "n", "yes", "no", "on", "off", "true", "false", "null", "none",
 ];
 
+/// Characters that turn the text on a terminal. The library would print them as they are.
+const TURNING: [char; 9] = [
+    '\u{202a}', '\u{202b}', '\u{202c}', '\u{202d}', '\u{202e}', '\u{2066}', '\u{2067}', '\u{2068}',
+    '\u{2069}',
+];
+
 /// A document.
 pub fn yaml(value: &Value) -> String {
-    let mut text = String::new();
-    match value {
-        Value::Object(fields) if !fields.is_empty() => {}
-        Value::Array(items) if !items.is_empty() => {}
-        _ => {
-            scalar(value, 2, &mut text);
-            return text + "\n";
-        }
+    let options = serde_saphyr::ser_options! { folded_wrap_chars: usize::MAX };
+    // JSON is YAML too.
+    let text = serde_saphyr::to_string_with_options(&Spelled(value), options)
+        .unwrap_or_else(|_| format!("{value}\n"));
+    if !text.contains(TURNING) {
+        return text;
     }
-    block(value, 0, &mut text);
-    text
+    TURNING.into_iter().fold(text, |text, sign| {
+        text.replace(
+            &format!("\\0{sign}"),
+            &format!("\\u{:04x}", u32::from(sign)),
+        )
+    })
 }
 
 /// An object as YAML, with its kind and key first.
@@ -34,138 +44,50 @@ pub fn document(kind: ObjectKind, fields: &Map<String, Value>) -> String {
         .collect()
 }
 
-/// Lines of a map or a list that is not empty. The caller has already indented the first line.
-fn block(value: &Value, indent: usize, text: &mut String) {
-    let mut first = true;
-    let mut begin = |text: &mut String| {
-        if !std::mem::take(&mut first) {
-            text.extend(std::iter::repeat_n(' ', indent));
+/// A value with more quotes than the library needs, so that all MACs, addresses and versions look alike.
+struct Spelled<'a>(&'a Value);
+
+impl Serialize for Spelled<'_> {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        match self.0 {
+            Value::Array(items) => serializer.collect_seq(items.iter().map(Spelled)),
+            Value::Object(fields) => serializer.collect_map(
+                fields
+                    .iter()
+                    .map(|(name, value)| (marked(name), Spelled(value))),
+            ),
+            Value::String(text) if !is_words(text) && !is_lines(text) => {
+                DoubleQuoted(marked(text)).serialize(serializer)
+            }
+            other => other.serialize(serializer),
         }
+    }
+}
+
+/// Puts a 0 before each character that turns the text. That gets it into quotes, where [`yaml`] writes an escape for both.
+fn marked(text: &str) -> String {
+    let with_mark = |sign: char| {
+        TURNING
+            .contains(&sign)
+            .then_some('\0')
+            .into_iter()
+            .chain([sign])
     };
-    match value {
-        Value::Object(fields) => {
-            for (name, value) in fields {
-                begin(text);
-                text.push_str(&plain_or_quoted(name));
-                text.push(':');
-                match value {
-                    Value::Object(fields) if !fields.is_empty() => {
-                        text.push('\n');
-                        text.extend(std::iter::repeat_n(' ', indent + 2));
-                        block(value, indent + 2, text);
-                    }
-                    Value::Array(items) if !items.is_empty() => {
-                        text.push('\n');
-                        text.extend(std::iter::repeat_n(' ', indent));
-                        block(value, indent, text);
-                    }
-                    value => {
-                        text.push(' ');
-                        scalar(value, indent + 2, text);
-                        text.push('\n');
-                    }
-                }
-            }
-        }
-        Value::Array(items) => {
-            for value in items {
-                begin(text);
-                text.push_str("- ");
-                match value {
-                    Value::Object(fields) if !fields.is_empty() => block(value, indent + 2, text),
-                    Value::Array(items) if !items.is_empty() => block(value, indent + 2, text),
-                    value => {
-                        scalar(value, indent + 2, text);
-                        text.push('\n');
-                    }
-                }
-            }
-        }
-        _ => {}
-    }
+    text.chars().flat_map(with_mark).collect()
 }
 
-fn scalar(value: &Value, indent: usize, text: &mut String) {
-    match value {
-        Value::String(own) if is_lines(own) => lines(own, indent, text),
-        Value::String(own) => text.push_str(&plain_or_quoted(own)),
-        Value::Number(number) => text.push_str(&with_point(number.to_string())),
-        // Also empty lists and maps.
-        value => text.push_str(&value.to_string()),
-    }
-}
-
-/// Readers of version 1.1 take `1e21` for text.
-fn with_point(number: String) -> String {
-    match number.split_once('e') {
-        None => number,
-        Some((digits, power)) => {
-            let point = if digits.contains('.') { "" } else { ".0" };
-            let sign = if power.starts_with('-') { "" } else { "+" };
-            format!("{digits}{point}e{sign}{}", power.trim_start_matches('+'))
-        }
-    }
-}
-
-/// Whether a text is best shown line by line, and can be.
-fn is_lines(text: &str) -> bool {
-    let shown = |c: char| c == '\n' || c == '\t' || !is_special(c);
-    text.contains('\n') && !text.starts_with([' ', '\t', '\n']) && text.chars().all(shown)
-}
-
-fn lines(own: &str, indent: usize, text: &mut String) {
-    let body = own.trim_end_matches('\n');
-    // What follows the last line: nothing, one line end, or more.
-    text.push_str(match own.len() - body.len() {
-        0 => "|-",
-        1 => "|",
-        _ => "|+",
-    });
-    for line in own.strip_suffix('\n').unwrap_or(own).split('\n') {
-        text.push('\n');
-        if !line.is_empty() {
-            text.extend(std::iter::repeat_n(' ', indent));
-            text.push_str(line);
-        }
-    }
-}
-
-/// Characters that YAML does not accept unescaped, or not everywhere, and those that turn the text on a terminal.
-fn is_special(character: char) -> bool {
-    character.is_control()
-        || matches!(
-            character,
-            '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}' | '\u{feff}' | '\u{fffe}' | '\u{ffff}'
-        )
-}
-
-fn plain_or_quoted(text: &str) -> String {
-    // A text that begins with a letter is no number, no date and no YAML syntax.
-    let plain = text.starts_with(|c: char| c.is_ascii_alphabetic() || c == '/')
+/// A text that begins with a letter is no number, no date and no YAML syntax.
+fn is_words(text: &str) -> bool {
+    text.starts_with(|c: char| c.is_ascii_alphabetic() || c == '/')
         && text
             .chars()
             .all(|c| c.is_ascii_alphanumeric() || " /._-+@=,()".contains(c))
-        && !text.ends_with(' ')
-        && !WORDS.contains(&text.to_ascii_lowercase().as_str());
-    if plain {
-        return text.to_owned();
-    }
-    let mut quoted = String::with_capacity(text.len() + 2);
-    quoted.push('"');
-    for character in text.chars() {
-        match character {
-            '"' | '\\' => quoted.extend(['\\', character]),
-            '\n' => quoted.push_str("\\n"),
-            '\t' => quoted.push_str("\\t"),
-            '\r' => quoted.push_str("\\r"),
-            special if is_special(special) => {
-                quoted.push_str(&format!("\\u{:04x}", u32::from(special)));
-            }
-            other => quoted.push(other),
-        }
-    }
-    quoted.push('"');
-    quoted
+        && !WORDS.iter().any(|word| word.eq_ignore_ascii_case(text))
+}
+
+/// Whether a text is best shown line by line.
+fn is_lines(text: &str) -> bool {
+    text.contains('\n') && !text.starts_with([' ', '\t', '\n']) && !text.contains(TURNING)
 }
 
 #[cfg(test)]
@@ -191,6 +113,9 @@ mod tests {
             " a",
             "a ",
             "12",
+            "on",
+            "012",
+            "0o12",
             "0123",
             "0x1f",
             "0o17",
@@ -204,7 +129,7 @@ mod tests {
             ".nan",
             "2026-12-19",
             "2026-12-19 10:00:00",
-            "12:34:56",
+            "12:30:45",
             "=",
             "<<",
             "-",
@@ -250,14 +175,14 @@ mod tests {
             "params": {"a": [[1, -2.5], [], {"b": {"c": "d"}}], "43": true, "big": 1e21, "small": 1e-7},
             "texts": ["a\nb", "a\n", "a\n\n", "a\n\n  b\n", " a\nb", "\na", "a\r\nb", "\n", "# a\n- b\n",
                 "tab\tin\nlines", "\u{1f600}", "back\\slash \"quoted\""],
-            "last": "x\n\n",
+            "last": "x\n\n", "z\u{202e}": ["\0\u{2066}\\0\u{202e}", "a\n\u{202e}b"],
         });
         let text = yaml(&value);
         let read = read::documents(text.as_bytes()).unwrap();
         let read: Vec<Value> = read.into_iter().map(Value::from).collect();
         assert_eq!(read, std::slice::from_ref(&value), "{text}");
         assert_eq!(
-            serde_yaml_ng::from_str::<Value>(&text).unwrap(),
+            serde_saphyr::from_str::<Value>(&text).unwrap(),
             value,
             "{text}"
         );
@@ -265,5 +190,16 @@ mod tests {
             text.lines().take(3).collect::<Vec<_>>(),
             ["empty: {}", "last: |+", "  x"]
         );
+        assert!(!text.contains(TURNING), "{text}");
+    }
+
+    #[test]
+    fn lists_are_not_indented_and_long_lines_are_not_folded() {
+        let long = "word ".repeat(30) + "end";
+        let value = json!({"a": [{"b": [[1, 2], []], "c": {"d": "x\ny\n"}}, "aa:bb:cc:00:00:01"], "e": long, "f": 1e21});
+        let expected = format!(
+            "a:\n- b:\n  - - 1\n    - 2\n  - []\n  c:\n    d: |\n      x\n      y\n- \"aa:bb:cc:00:00:01\"\ne: {long}\nf: 1.0e+21\n"
+        );
+        assert_eq!(yaml(&value), expected);
     }
 }

@@ -81,7 +81,7 @@ impl AnswerFormat {
             Self::Preseed => Ok(preseed::check(text)),
             Self::Autoinstall => cloud_init::check_autoinstall(text),
             Self::CloudConfig => cloud_init::read(text).map(|_| Vec::new()),
-            Self::Yaml => yaml::documents(text, yaml::Dialect::LibYaml).map(|_| Vec::new()),
+            Self::Yaml => yaml::documents(text, yaml::Dialect::Common).map(|_| Vec::new()),
             Self::Json => check_json(text).map(|()| Vec::new()),
             Self::Toml => check_toml(text).map(|()| Vec::new()),
         };

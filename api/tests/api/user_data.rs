@@ -89,6 +89,8 @@ async fn templates_and_other_formats_stay_as_they_are() {
         "# Talos\nversion: v1alpha1\nmachine: {type: worker}\n---\nkind: HostnameConfig\n",
         r#"{"ignition": {"version": "3.4.0"}}"#,
         "#cloud-config\npackages: [nginx,\ngit]\n",
+        "#cloud-config\nruncmd: [[tar, xf, -]]\n",
+        "#cloud-config\nlocale: C\nlocale: C\n",
         "word",
     ];
     let api = site(cases.len()).await;

@@ -4,13 +4,13 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
-use muster_input::file;
+use muster_input::{file, read};
 
 use super::report::{Field, Kind, Place, Report};
 use crate::Error;
 
 /// The largest file, and all files together, in bytes. 50,000 hosts of ISC dhcpd take 7 MB.
-const FILE_MAX: usize = 128 << 20;
+pub const FILE_MAX: usize = 128 << 20;
 const ALL_MAX: usize = 512 << 20;
 
 /// How deeply files may include each other, and how often in all.
@@ -72,7 +72,7 @@ impl Files {
     }
 
     pub fn read(&mut self, path: &Path) -> Result<Text, Error> {
-        let text = file::any_text(path, FILE_MAX)?;
+        let text = file::text_within(path, FILE_MAX)?;
         self.bytes += text.len();
         if self.bytes > ALL_MAX {
             let problem = format!(
@@ -154,6 +154,13 @@ impl Files {
         report.check(place, named, text);
         Some(path)
     }
+}
+
+/// Enough of a file to tell what it is for. One in a wrong encoding must be found, so that it is refused and not passed over.
+pub fn glance(path: &Path) -> String {
+    let bytes = file::bytes(path, FILE_MAX).unwrap_or_default();
+    let text = read::text(&bytes).unwrap_or_else(|_| String::from_utf8_lossy(&bytes));
+    text.replace('\0', "")
 }
 
 /// The longest end of a path that exists in `folder`, and is not the file `from` itself.

@@ -103,7 +103,7 @@ fn files_in(paths: &[PathBuf]) -> Result<Vec<PathBuf>, Error> {
 }
 
 fn has_include(path: &Path) -> bool {
-    let text = muster_input::file::text(path).unwrap_or_default();
+    let text = files::glance(path);
     text.lines()
         .any(|line| line.trim_start().starts_with("include"))
 }

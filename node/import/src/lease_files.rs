@@ -100,12 +100,12 @@ impl Contents {
             .filter(|it| !paths.iter().any(|main| kea::belongs_to(it, main)))
         {
             let mut log = BTreeMap::new();
-            let text = file::any_text(path, FILE_MAX)?;
+            let text = file::text_within(path, FILE_MAX)?;
             if Format::of(&text) == Some(Format::Kea) {
                 for earlier in kea::earlier_files(path) {
                     contents.replay(
                         &file::name(&earlier),
-                        &file::any_text(&earlier, FILE_MAX)?,
+                        &file::text_within(&earlier, FILE_MAX)?,
                         now,
                         &mut log,
                     )?;

@@ -182,7 +182,7 @@ pub fn import(options: &Options) -> Result<Imported, Error> {
     let files = Files::new(options.root.clone())?;
     let mut import = Import {
         options,
-        lookup: Lookup::new(files.rooted("/etc/hosts"), options.offline),
+        lookup: Lookup::new(files.rooted("/etc/hosts"), options.offline)?,
         files,
         dhcp: Dhcp::default(),
         dns_updates: dns_updates::DnsUpdates::default(),

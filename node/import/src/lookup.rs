@@ -6,6 +6,9 @@ use std::path::PathBuf;
 use std::sync::mpsc;
 use std::time::Duration;
 
+use muster_input::file;
+
+use super::files::FILE_MAX;
 use super::report::{Place, Report};
 
 /// How long DNS may take for a name. After so many time-outs it is not asked again.
@@ -19,8 +22,12 @@ pub struct Lookup {
 }
 
 impl Lookup {
-    pub fn new(hosts: PathBuf, is_offline: bool) -> Self {
-        let text = muster_input::file::text(&hosts).unwrap_or_default();
+    pub fn new(hosts: PathBuf, is_offline: bool) -> Result<Self, file::Error> {
+        let text = match file::text_within(&hosts, FILE_MAX) {
+            // A copy of a server often lacks it.
+            Err(file::Error::Unreadable { .. }) => String::new(),
+            other => other?,
+        };
         let mut known = BTreeMap::<_, Vec<_>>::new();
         for (_, address, names) in hosts_in(&text) {
             let Some(address) = address.parse().ok().and_then(for_clients) else {
@@ -33,10 +40,10 @@ impl Lookup {
                     .push(address);
             }
         }
-        Self {
+        Ok(Self {
             known,
             time_outs_left: if is_offline { 0 } else { TIME_OUTS_MAX },
-        }
+        })
     }
 
     /// The addresses that a word stands for. If there are none, the report says so.

@@ -198,9 +198,6 @@ impl Imported {
 
 fn for_shell(path: &Path) -> String {
     let text = path.display().to_string();
-    let is_plain = |c: char| c.is_alphanumeric() || "/._-".contains(c);
-    match text.chars().all(is_plain) {
-        true => text,
-        false => format!("'{}'", text.replace('\'', r"'\''")),
-    }
+    // Only a 0 byte cannot be quoted, and no path has one.
+    shlex::try_quote(&text).unwrap_or_default().into_owned()
 }

@@ -8,7 +8,7 @@ use serde_json::{Number, Value};
 
 use super::node::each_once;
 use super::room::{MAP_BYTES, Room, VALUE_BYTES};
-use super::{Content, Fault, Field, Node, SMALL_ROOM, text};
+use super::{Content, Fault, Field, Node, SMALL_ROOM, relaxed, text};
 
 /// Advice for an object that has a field twice.
 const OUTER: &str = "is `}, {` missing before a new object?";
@@ -73,7 +73,7 @@ fn unread(text: &str, error: serde_json::Error) -> Unread {
         line.as_bytes().get(error.column().checked_sub(1)?)
     };
     let ends = error.column() == 0 || octet() == Some(&b'\r');
-    if ends && error.to_string().starts_with("control character") {
+    if ends && error.is_syntax() && relaxed::has_broken_string(text) {
         let advice =
             "a string continues on the next line; close its quote, or write \\n for a line break";
         return Unread::Torn(Fault::new(line, advice));

@@ -2,6 +2,7 @@
 //! their line numbers.
 
 mod json;
+mod mend;
 mod node;
 mod relaxed;
 mod room;
@@ -11,6 +12,7 @@ mod text;
 mod yaml;
 
 pub use json::{json, json_within};
+pub use mend::{mended_for_cloud_init, stored_values};
 pub use node::{Content, Field, Node};
 pub use room::Room;
 pub use text::{GZIP_MAGIC, text};
@@ -29,18 +31,12 @@ pub struct Fault {
     pub line: usize,
     /// The problem, and what to do.
     pub problem: String,
-    /// Whether the bytes are not UTF-8, and Windows-1252 is a likely encoding.
-    pub may_be_windows_1252: bool,
 }
 
 impl Fault {
-    fn new(line: usize, problem: impl Into<String>) -> Self {
+    pub(crate) fn new(line: usize, problem: impl Into<String>) -> Self {
         let problem = problem.into();
-        Self {
-            line,
-            problem,
-            may_be_windows_1252: false,
-        }
+        Self { line, problem }
     }
 }
 

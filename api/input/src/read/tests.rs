@@ -33,8 +33,6 @@ fn files_are_read_whatever_program_saved_them() {
         plain.replace('\n', "  \n").into_bytes(),
         utf16(&marked, u16::to_le_bytes),
         utf16(&marked, u16::to_be_bytes),
-        utf16(plain, u16::to_le_bytes),
-        utf16(plain, u16::to_be_bytes),
     ] {
         let mut found = values(&bytes);
         found.retain(|value| !value.is_null());
@@ -43,30 +41,25 @@ fn files_are_read_whatever_program_saved_them() {
 }
 
 #[test]
-fn other_encodings_are_named_with_the_line() {
+fn other_encodings_are_refused_at_the_first_bad_byte() {
+    const NO_UTF_8: &str = "line 2: this is not UTF-8; save it as UTF-8";
+    const NO_MARK: &str = "line 1: there is a 0 byte here, as in UTF-16 without a byte-order mark";
     for (bytes, expected) in [
         (
-            &b"kind: machine\nname: gr\xf6\xdfe\n"[..],
-            "line 2: this is not UTF-8 but most likely Windows-1252, in which byte 0xF6 is `ö`",
+            &b"kind: machine\nname: gr\xf6\xdfe\nb: \xf6\n"[..],
+            NO_UTF_8,
         ),
-        (
-            b"a: b\x94se\n",
-            "line 1: this is not UTF-8 but most likely code page 850, in which byte 0x94 is `ö`",
-        ),
-        (b"a: \x93b\x94\n", "Windows-1252, in which byte 0x93 is `“`"),
-        (
-            b"a: b\n\nc: \xcf\xf0\xe8\xe2\xe5\xf2\n",
-            "line 3: this is not UTF-8 but an older encoding",
-        ),
+        (b"a: b\r\nc: b\x94se\r\n", NO_UTF_8),
+        (b"a: b\rc: \xcf\xf0\xe8\xe2\xe5\xf2\r", NO_UTF_8),
+        (b"a: \xef\xbf\xbd\nb: \xe2\x82", NO_UTF_8),
+        (b"\xef\xbb\xbfa: b\nc: \xf6\n", NO_UTF_8),
+        (&utf16("a: b\n", u16::to_le_bytes), NO_MARK),
+        (&utf16("a: b\nc: größe\n", u16::to_be_bytes), NO_MARK),
         (b"\xff\xfe\0\0a\0\0\0", "line 1: this is UTF-32"),
         (b"a: b\nc\0:\0 \0d\0\n\0", "line 2: there is a 0 byte here"),
         (
-            b"a: \xe2\x82",
-            "line 1: the text ends in the middle of a character",
-        ),
-        (
             b"\xff\xfea\0:\0 \0\n\0\x00\xd8",
-            "line 2: this is UTF-16 with an incomplete character",
+            "line 2: this is not UTF-16LE",
         ),
     ] {
         let told = told(bytes);
@@ -246,61 +239,41 @@ tagged: [!!binary aGk=, !!set {x}, !!omap [x: 1], !!pairs [x: 1], !<tag:yaml.org
 }
 
 #[test]
-fn values_without_quotes_are_what_they_were() {
-    for text in [
-        "",
-        "~",
-        "null",
-        "true",
-        "False",
-        "yes",
-        "no",
-        "12",
-        "-12",
-        "+12",
-        "0",
-        "-0",
-        "012",
-        "0x1F",
-        "-0x1f",
-        "0o17",
-        "0b11",
-        "0x",
-        "0xg",
-        "1_000",
-        "1.5",
-        "-1.5",
-        "1.",
-        ".5",
-        "1e3",
-        "1e400",
-        "e3",
-        "5e",
-        "+",
-        "--1",
-        "+-1",
-        "0.10",
-        "00.5",
-        "12:34:56",
-        "2026-12-19",
-        "52:54:00:00:00:50",
-        "18446744073709551615",
-        "-9223372036854775808",
-        "infinity",
-        "nan",
-        "1.2.3",
-        "0x+1",
+fn values_without_quotes_follow_yaml_1_2() {
+    for (text, expected) in [
+        ("", json!(null)),
+        ("~", json!(null)),
+        ("null", json!(null)),
+        ("true", json!(true)),
+        ("False", json!(false)),
+        ("12", json!(12)),
+        ("-12", json!(-12)),
+        ("+12", json!(12)),
+        ("0", json!(0)),
+        ("-0", json!(0)),
+        ("0x1F", json!(31)),
+        ("-0x1f", json!(-31)),
+        ("0o17", json!(15)),
+        ("0b11", json!(3)),
+        ("1.5", json!(1.5)),
+        ("-1.5", json!(-1.5)),
+        ("1.", json!(1.0)),
+        (".5", json!(0.5)),
+        ("1e3", json!(1000.0)),
+        ("0.10", json!(0.1)),
+        ("00.5", json!(0.5)),
+        ("18446744073709551615", json!(u64::MAX)),
+        ("-9223372036854775808", json!(i64::MIN)),
     ] {
         let file = format!("a: {text}\n");
-        let before: Value = serde_yaml_ng::from_str(&file).unwrap();
-        assert_eq!(values(file.as_bytes()), [before], "{text}");
+        assert_eq!(values(file.as_bytes()), [json!({"a": expected})], "{text}");
     }
-    // These were changed without a word.
-    let file = b"a: .inf\nb: 123456789012345678901234567890\n";
-    assert_eq!(
-        values(file),
-        [json!({"a": ".inf", "b": "123456789012345678901234567890"})]
-    );
+    let texts = "yes no 012 0x 0xg 1_000 1e400 e3 5e + --1 +-1 12:34:56 2026-12-19 52:54:00:00:00:50 infinity nan \
+                 1.2.3 0x+1 .inf 123456789012345678901234567890";
+    for text in texts.split(' ') {
+        let file = format!("a: {text}\n");
+        assert_eq!(values(file.as_bytes()), [json!({"a": text})], "{text}");
+    }
 }
 
 #[test]
@@ -350,7 +323,17 @@ fn what_is_often_behind_a_broken_file_is_said() {
         ),
         ("a: {{ b }}\n", "line 1: "),
         ("a: !vault x\n", "line 1: the tag `!vault` is not supported"),
-        ("a: *b\n", "line 1: "),
+        ("a: *b\n", "line 1: this alias has no anchor"),
+        ("a: 1\nb: c: d\n", "line 2: put a value that contains `: `"),
+        ("a: 1\nb: 'c\n", "line 2: a quote is opened here"),
+        (
+            "a: 1\nb: [>=1.0]\n",
+            "line 2: put a value that begins with this character in quotes",
+        ),
+        (
+            "a: |\n  \x1b[1m\n",
+            "line 2: YAML cannot have control characters",
+        ),
         (
             "```yaml\na: 1\n```\n",
             "line 1: this line is Markdown, not YAML",
@@ -394,12 +377,25 @@ fn documents_after_a_broken_one_are_read() {
 #[test]
 fn lenient_yaml_is_read() {
     for (text, expected) in [
-        ("a: [>=1.0, x]\n", json!({"a": [">=1.0", "x"]})),
+        ("a: [b,\nc]\n", json!({"a": ["b", "c"]})),
         ("a:\n  - \"x\n  y\"\n", json!({"a": ["x y"]})),
         ("b: &one 1\n---\na: *one\n", json!({"a": 1})),
     ] {
         assert_eq!(values(text.as_bytes()).last(), Some(&expected), "{text}");
     }
+}
+
+#[test]
+fn a_stored_text_is_read_although_a_file_with_it_is_refused() {
+    let text = "a: &x [>=1.0, '>', |b]\nmotd: >\n  \x1b[1mhi\x1b[0m\n---\n---\nb: *x\n";
+    let list = json!([">=1.0", ">", "|b"]);
+    let expected = [
+        json!({"a": list, "motd": "\x1b[1mhi\x1b[0m\n"}),
+        json!({"b": list}),
+    ];
+    assert_eq!(stored_values(text).unwrap(), expected);
+    assert!(documents(text.as_bytes()).is_err());
+    assert_eq!(stored_values("a: [>1]\nb: c: d\n").unwrap_err()[0].line, 2);
 }
 
 #[test]
@@ -442,7 +438,7 @@ fn values_count_with_the_memory_that_they_take() {
         // Each anchor keeps a copy.
         format!("a: {}{zeros}{}", "&a [".repeat(10), "]".repeat(10)),
         format!("a: &a [{zeros}]\nb: [{}]", "*a, ".repeat(10)),
-        format!("- [{}]", ",".repeat(10_000)),
+        format!("- [{}]", "0,".repeat(10_000)),
     ] {
         let faults = documents_within(text.as_bytes(), ROOM).unwrap_err();
         assert!(faults[0].problem.contains(REFUSAL), "{faults:?}");

@@ -1,10 +1,9 @@
 //! Reads YAML 1.2 with line numbers, and with the text that was typed for each value.
 
 use std::borrow::Cow;
-use std::cell::OnceCell;
 use std::collections::{HashMap, HashSet};
 
-use saphyr_parser::{Event, Parser, ScalarStyle, ScanError, StrInput, Tag};
+use granit_parser::{ErrorKind, Event, Parser, ScalarStyle, StrInput, Tag};
 use serde_json::{Number, Value};
 
 use super::node::each_once;
@@ -13,6 +12,8 @@ use super::{Content, DEPTH_MAX, Fault, Field, Node};
 
 /// Advice for a document that has a field twice.
 const OUTER: &str = "is a `---` missing before a new object?";
+
+const TOO_DEEP: &str = "this is nested too deeply";
 
 /// Spaces that word processors insert. YAML treats them as letters.
 const SPACES: [char; 3] = ['\u{a0}', '\u{202f}', '\u{3000}'];
@@ -23,84 +24,42 @@ const FAULTS_MAX: usize = 20;
 /// How many bytes of memory all aliases of a file may expand to. A large file may have a value for each of its bytes.
 const REPEATED_MAX: usize = 256 << 20;
 
-/// What can separate two tokens within brackets.
-const MARKS: &[u8] = b",:?[]{}&*!\"'\n";
-
 /// Reads all documents. If the text is meant as JSON, a name without a value is an error, and so is a quote
 /// within an unquoted value: then the other quote is missing.
 pub(super) fn documents(text: &str, is_json: bool, room: &Room) -> (Vec<Node>, Vec<Fault>) {
     // Otherwise old line ends would be part of the values.
     let text = text.replace("\r\n", "\n").replace('\r', "\n");
-    // The parser keeps all tokens between two brackets before it gives the first.
-    let marks = text.bytes().filter(|octet| MARKS.contains(octet)).count();
-    if let Err(problem) = room.clone().take(marks * VALUE_BYTES) {
-        return (Vec::new(), vec![Fault::new(1, problem)]);
-    }
-    let left = room.left.get();
-    let (found, faults) = read(&text, is_json, room);
-    let whole = || {
-        surrogates::read(&text, |text| {
-            room.left.set(left);
-            read(text, is_json, room)
-        })
+    let options = granit_parser::options! {
+        emit_anchor_events: true,
+        emit_unresolved_aliases: true,
     };
-    match faults.is_empty() {
-        true => (found, faults),
-        false => whole().map_or((found, faults), |found| (found, Vec::new())),
-    }
-}
-
-fn read(text: &str, is_json: bool, room: &Room) -> (Vec<Node>, Vec<Fault>) {
-    let repeated = Room::new(REPEATED_MAX.max(text.len() * VALUE_BYTES));
-    let (mut found, mut faults) = (Vec::new(), Vec::new());
-    let mut rest = Cow::Borrowed(text);
-    let mut begins = 0;
-    loop {
-        let mut reader = Reader {
-            is_json,
-            text: &rest,
-            at: 0,
-            parser: Parser::new_from_str(&rest),
-            named: HashMap::new(),
-            room,
-            repeated: &repeated,
-            ends: OnceCell::new(),
-            faults: Vec::new(),
-        };
-        let all = reader.all(&mut found);
-        faults.append(&mut reader.faults);
-        let Err(fault) = all else { break };
-        let next = next_document(text, fault.line.max(begins + 1));
-        let fault = explained(fault, text);
-        // An error on the line of a `---` may belong to the document before it or after it.
-        if faults.last() != Some(&fault) {
-            faults.push(fault);
-        }
-        let Some((line, text)) = next.filter(|_| faults.len() < FAULTS_MAX) else {
+    let mut reader = Reader {
+        is_json,
+        text: &text,
+        at: 0,
+        parser: Parser::new_from_str_with_options(&text, options),
+        cause: None,
+        anchors: HashMap::new(),
+        named: HashMap::new(),
+        room,
+        repeated: Room::new(REPEATED_MAX.max(text.len() * VALUE_BYTES)),
+        faults: Vec::new(),
+    };
+    let mut found = Vec::new();
+    while let Err(fault) = reader.all(&mut found) {
+        let cause = reader.cause.take();
+        reader.faults.push(explained(fault, cause.as_ref(), &text));
+        if reader.faults.len() >= FAULTS_MAX
+            || !reader.parser.proceed_next_document().unwrap_or(false)
+        {
             break;
-        };
-        begins = line;
-        rest = Cow::Owned(text);
-    }
-    (found, faults)
-}
-
-/// Finds the first document that starts on line `from` or later. Returns its line, and the text from there on,
-/// after empty lines that keep the line numbers.
-fn next_document(text: &str, from: usize) -> Option<(usize, String)> {
-    let mut at = 0;
-    for (before, line) in text.split_inclusive('\n').enumerate() {
-        let begins = line.strip_prefix("---");
-        if before + 1 >= from && begins.is_some_and(|rest| rest.starts_with(char::is_whitespace)) {
-            return Some((before + 1, "\n".repeat(before) + &text[at..]));
         }
-        at += line.len();
     }
-    None
+    (found, reader.faults)
 }
 
 /// Adds the most common cause to an error of the parser.
-fn explained(fault: Fault, text: &str) -> Fault {
+fn explained(fault: Fault, cause: Option<&ErrorKind>, text: &str) -> Fault {
     let line_at = |number: usize| text.lines().nth(number.wrapping_sub(1)).unwrap_or_default();
     let line = line_at(fault.line);
     let indent: String = line.chars().take_while(|c| c.is_whitespace()).collect();
@@ -122,41 +81,58 @@ fn explained(fault: Fault, text: &str) -> Fault {
         (fault.line, "this line is Markdown, not YAML; remove it")
     } else if line.contains("{{") || line.contains("{%") {
         (fault.line, "put a value with `{{` or `{%` in quotes")
-    } else {
-        let advice = match fault.problem.as_str() {
-            problem if problem.starts_with("mapping values are not allowed") => {
-                "put a value that contains `: ` in quotes, and indent all fields of an object equally"
-            }
-            problem if problem.starts_with("simple key expect") => {
-                "a `:` is missing after a field name"
-            }
-            problem if problem.contains("did not find expected") => {
-                "this line does not fit the lines before it; write fields as `name: value`, and indent all \
-                 fields of an object equally"
-            }
-            problem if problem.contains("quoted scalar, found unexpected end") => {
-                "a quote is opened here and never closed"
-            }
-            _ => return fault,
-        };
+    } else if let Some(advice) = cause.and_then(advice_for) {
         (fault.line, advice)
+    } else {
+        return fault;
     };
     Fault::new(at, format!("{advice} ({})", fault.problem))
+}
+
+fn advice_for(cause: &ErrorKind) -> Option<&'static str> {
+    Some(match cause {
+        ErrorKind::MappingValueNotAllowed => {
+            "put a value that contains `: ` in quotes, and indent all fields of an object equally"
+        }
+        ErrorKind::SimpleKeyExpected => "a `:` is missing after a field name",
+        ErrorKind::ExpectedBlockMappingKey
+        | ErrorKind::ExpectedBlockSequenceEntry
+        | ErrorKind::ExpectedDocumentStart
+        | ErrorKind::ExpectedFlowMappingSeparator
+        | ErrorKind::ExpectedNodeContent => {
+            "this line does not fit the lines before it; write fields as `name: value`, and indent all \
+             fields of an object equally"
+        }
+        ErrorKind::UnclosedQuotedScalar | ErrorKind::DocumentIndicatorInQuotedScalar => {
+            "a quote is opened here and never closed"
+        }
+        ErrorKind::UnexpectedCharacter { character } if !character.is_ascii_graphic() => {
+            "YAML cannot have control characters; remove this one, or write an escape such as `\\e` in double quotes"
+        }
+        ErrorKind::UnexpectedCharacter { .. }
+        | ErrorKind::PlainScalarStartsWithDashFlowIndicator => {
+            "put a value that begins with this character in quotes"
+        }
+        ErrorKind::RecursionLimitExceeded => TOO_DEEP,
+        _ => return None,
+    })
 }
 
 struct Reader<'a> {
     is_json: bool,
     text: &'a str,
-    /// Where the last event starts, in characters.
+    /// Where the last event starts, in bytes.
     at: usize,
     parser: Parser<'a, StrInput<'a>>,
+    /// Why the parser has failed.
+    cause: Option<ErrorKind>,
+    /// The number of each anchor. The parser forgets them after each document, and people use them in later ones.
+    anchors: HashMap<Cow<'a, str>, usize>,
     /// The values that have an anchor.
     named: HashMap<usize, Node>,
     /// What is left for all values, and for those that aliases repeat.
     room: &'a Room,
-    repeated: &'a Room,
-    /// The positions of the commas and closing braces, in characters.
-    ends: OnceCell<Vec<usize>>,
+    repeated: Room,
     faults: Vec<Fault>,
 }
 
@@ -164,26 +140,40 @@ impl<'a> Reader<'a> {
     fn all(&mut self, found: &mut Vec<Node>) -> Result<(), Fault> {
         loop {
             match self.next()? {
-                (Event::StreamEnd, _) => return Ok(()),
-                (Event::StreamStart | Event::DocumentStart(_) | Event::DocumentEnd, _) => {}
-                (event, line) => found.push(self.node(event, line, 0, OUTER)?),
+                (Event::StreamEnd { .. }, _) => return Ok(()),
+                (event, line) if event.is_node() => found.push(self.node(event, line, 0, OUTER)?),
+                _ => {}
             }
         }
     }
 
     fn next(&mut self) -> Result<(Event<'a>, usize), Fault> {
-        let broken = |error: ScanError| Fault::new(error.marker().line(), error.info());
-        let event = self.parser.next_event().transpose().map_err(broken)?;
-        let Some((event, span)) = event else {
-            return Ok((Event::StreamEnd, 0));
-        };
-        self.at = span.start.index();
-        Ok((event, span.start.line()))
+        loop {
+            match self.parser.next_event() {
+                Some(Ok((
+                    Event::Anchor {
+                        anchor_id, name, ..
+                    },
+                    _,
+                ))) => {
+                    self.anchors.insert(name, anchor_id);
+                }
+                Some(Ok((event, span))) => {
+                    self.at = span.start.byte_offset().unwrap_or_default();
+                    return Ok((event, span.start.line()));
+                }
+                Some(Err(error)) => {
+                    self.cause = Some(error.kind().clone());
+                    return Err(Fault::new(error.marker().line(), error.info()));
+                }
+                None => return Err(Fault::new(1, "the text ends too early")),
+            }
+        }
     }
 
     /// The problem with a field name, judged by what follows it.
     fn wrong_name(&self, name: &str, style: ScalarStyle, value: &Event<'_>) -> Option<String> {
-        let is_plain = style == ScalarStyle::Plain;
+        let is_plain = style.is_plain();
         if is_plain && (name.starts_with("//") || name.starts_with("/*")) {
             return Some("comments begin with `#` in YAML".to_owned());
         }
@@ -192,7 +182,7 @@ impl<'a> Reader<'a> {
         }
         // In YAML, `{rack:r1}` is a field with the name `rack:r1` and no value.
         let lacks_space = is_plain && name.contains(':');
-        let nothing = matches!(value, Event::Scalar(text, ..) if text.is_empty());
+        let nothing = value.scalar().is_some_and(|(_, style)| style.is_omitted());
         let missing = match lacks_space {
             true => "a space is missing after the `:` in",
             false => "a `:` is missing after",
@@ -202,12 +192,8 @@ impl<'a> Reader<'a> {
     }
 
     fn is_at_end_of_field(&self) -> bool {
-        let ends = self.ends.get_or_init(|| {
-            let characters = self.text.chars().enumerate();
-            let ends = characters.filter(|(_, character)| matches!(character, ',' | '}'));
-            ends.map(|(position, _)| position).collect()
-        });
-        ends.binary_search(&self.at).is_ok()
+        let rest = self.text.get(self.at..).unwrap_or_default();
+        rest.starts_with([',', '}'])
     }
 
     fn take_room(&self, bytes: usize, line: usize) -> Result<(), Fault> {
@@ -224,32 +210,51 @@ impl<'a> Reader<'a> {
         advice: &str,
     ) -> Result<Node, Fault> {
         if depth > DEPTH_MAX {
-            return Err(Fault::new(line, "this is nested too deeply"));
+            return Err(Fault::new(line, TOO_DEEP));
         }
         self.take_room(VALUE_BYTES, line)?;
         let (anchor, content) = match event {
-            Event::Alias(anchor) => return self.repeat(anchor, line, depth),
-            Event::Scalar(text, ScalarStyle::Plain, ..) if self.is_json && text.contains('"') => {
-                let problem = format!("a quote is missing at `{text}`");
+            Event::Alias { anchor_id, .. } => return self.repeat(anchor_id, line, depth),
+            Event::UnresolvedAlias { name, .. } => {
+                let problem =
+                    "this alias has no anchor; put a value that begins with `*` in quotes";
+                let anchor = self.anchors.get(&name).copied();
+                return self.repeat(
+                    anchor.ok_or_else(|| Fault::new(line, problem))?,
+                    line,
+                    depth,
+                );
+            }
+            Event::Scalar { value, style, .. }
+                if self.is_json && style.is_plain() && value.contains('"') =>
+            {
+                let problem = format!("a quote is missing at `{value}`");
                 return Err(Fault::new(line, problem));
             }
-            Event::Scalar(text, style, anchor, tag) => {
-                (anchor, scalar(&text, style, tag.as_deref(), line)?)
-            }
-            Event::SequenceStart(anchor, tag) => {
+            Event::Scalar {
+                value,
+                style,
+                anchor_id,
+                tag,
+                ..
+            } => (
+                anchor_id,
+                scalar(written(&value, style), style, tag.as_deref(), line)?,
+            ),
+            Event::SequenceStart { anchor_id, tag, .. } => {
                 check_tag(tag.as_deref(), &LISTS, line)?;
                 let mut items = Vec::new();
                 loop {
                     match self.next()? {
-                        (Event::SequenceEnd, _) => break (anchor, Content::List(items)),
+                        (Event::SequenceEnd { .. }, _) => break (anchor_id, Content::List(items)),
                         (event, line) => items.push(self.node(event, line, depth + 1, advice)?),
                     }
                 }
             }
-            Event::MappingStart(anchor, tag) => {
+            Event::MappingStart { anchor_id, tag, .. } => {
                 check_tag(tag.as_deref(), &MAPS, line)?;
                 self.take_room(MAP_BYTES, line)?;
-                (anchor, Content::Map(self.fields(depth, advice)?))
+                (anchor_id, Content::Map(self.fields(depth, advice)?))
             }
             _ => return Err(Fault::new(line, "a value is missing here")),
         };
@@ -284,15 +289,17 @@ impl<'a> Reader<'a> {
         let (mut fields, mut merged) = (Vec::new(), Vec::new());
         loop {
             let (name, style, line) = match self.next()? {
-                (Event::MappingEnd, _) => break,
-                (Event::Scalar(name, style, ..), line) => (name, style, line),
+                (Event::MappingEnd { .. }, _) => break,
+                (Event::Scalar { value, style, .. }, line) => {
+                    (written(&value, style).to_owned(), style, line)
+                }
                 (_, line) => {
                     let problem =
                         "a field name is expected here; put a value with `{` or `[` in quotes";
                     return Err(Fault::new(line, problem));
                 }
             };
-            if name.starts_with(SPACES) && style == ScalarStyle::Plain {
+            if name.starts_with(SPACES) && style.is_plain() {
                 return Err(Fault::new(line, "it is before a field name"));
             }
             let (event, value_line) = self.next()?;
@@ -300,10 +307,9 @@ impl<'a> Reader<'a> {
                 return Err(Fault::new(line, problem));
             }
             let value = self.node(event, value_line, depth + 1, "keep one of them")?;
-            if name == "<<" && style == ScalarStyle::Plain {
+            if name == "<<" && style.is_plain() {
                 merged.push(value);
             } else {
-                let name = name.into_owned();
                 fields.push(Field { name, line, value });
             }
         }
@@ -335,6 +341,11 @@ fn merge(fields: &mut Vec<Field>, merged: Vec<Node>) -> Result<(), Fault> {
     Ok(())
 }
 
+/// The parser gives `~` where nothing is written.
+fn written(text: &str, style: ScalarStyle) -> &str {
+    if style.is_omitted() { "" } else { text }
+}
+
 fn scalar(
     text: &str,
     style: ScalarStyle,
@@ -343,7 +354,7 @@ fn scalar(
 ) -> Result<Content, Fault> {
     let tag = tag.map(|tag| match of_yaml(tag) {
         Some(known) => Ok(known),
-        None if tag.suffix.is_empty() || tag.suffix == "!" => Ok("str"),
+        None if tag.suffix() == "!" => Ok("str".into()),
         None => Err(unknown_tag(tag, line)),
     });
     // There may be spaces around it that YAML treats as letters.
@@ -354,7 +365,7 @@ fn scalar(
     };
     let tag = tag.transpose()?;
     if tag.is_none()
-        && style == ScalarStyle::Plain
+        && style.is_plain()
         && SPACES
             .iter()
             .any(|space| text.contains(&format!(":{space}")))
@@ -362,9 +373,9 @@ fn scalar(
         let problem = "it is after a `:`";
         return Err(Fault::new(line, problem));
     }
-    match tag {
+    match tag.as_deref() {
         Some("int" | "float" | "bool" | "null") => Ok(plain()),
-        None if style == ScalarStyle::Plain => Ok(plain()),
+        None if style.is_plain() => Ok(plain()),
         None | Some("str" | "timestamp" | "binary") => Ok(Content::Text(text.to_owned())),
         Some(other) => Err(Fault::new(
             line,
@@ -378,16 +389,13 @@ const LISTS: [&str; 3] = ["seq", "omap", "pairs"];
 const MAPS: [&str; 2] = ["map", "set"];
 
 /// The name of a standard YAML type, from the short or the long form of its tag.
-fn of_yaml(tag: &Tag) -> Option<&str> {
-    match tag.is_yaml_core_schema() {
-        true => Some(&tag.suffix),
-        false => tag.suffix.strip_prefix("tag:yaml.org,2002:"),
-    }
+fn of_yaml(tag: &Tag) -> Option<Cow<'_, str>> {
+    tag.suffix_in_namespace("tag:yaml.org,2002:")
 }
 
 fn check_tag(tag: Option<&Tag>, expected: &[&str], line: usize) -> Result<(), Fault> {
     match tag {
-        Some(tag) if !of_yaml(tag).is_some_and(|known| expected.contains(&known)) => {
+        Some(tag) if !of_yaml(tag).is_some_and(|known| expected.contains(&&*known)) => {
             Err(unknown_tag(tag, line))
         }
         _ => Ok(()),
@@ -433,80 +441,4 @@ fn plain_value(text: &str) -> Value {
         Err(_) => text.parse().ok().and_then(Number::from_f64),
     };
     number.map_or_else(|| text.into(), Value::Number)
-}
-
-/// Surrogate pairs: JSON writes characters above `\uffff` as two escapes, which YAML does not know. We read each
-/// half as a character that nobody uses, and then join them.
-mod surrogates {
-    use super::{Content, Fault, Node, plain_value};
-
-    /// The offset that is added to each half, and how the result starts as an escape.
-    const MOVED: u32 = 0x10_0000;
-    const ESCAPE: &str = "\\U0010";
-
-    /// Reads a text with the offset added. `None` if that does not help.
-    pub fn read(text: &str, read: impl Fn(&str) -> (Vec<Node>, Vec<Fault>)) -> Option<Vec<Node>> {
-        let mut moved = String::with_capacity(text.len());
-        let mut rest = text;
-        while let Some(at) = rest.find('\\') {
-            let (before, escape) = rest.split_at(at);
-            moved.push_str(before);
-            let code = escape.strip_prefix("\\u").and_then(|code| code.get(..4));
-            let half = code.filter(|code| {
-                let code = u32::from_str_radix(code, 16);
-                code.is_ok_and(|code| (0xd800..0xe000).contains(&code))
-            });
-            let read = if let Some(half) = half {
-                moved.push_str(ESCAPE);
-                moved.push_str(half);
-                6
-            } else {
-                let read = if escape.starts_with("\\\\") { 2 } else { 1 };
-                moved.push_str(&escape[..read]);
-                read
-            };
-            rest = &escape[read..];
-        }
-        moved.push_str(rest);
-        let (mut found, faults) = read(&moved);
-        if !faults.is_empty() {
-            return None;
-        }
-        found.iter_mut().try_for_each(join_all)?;
-        Some(found)
-    }
-
-    fn join_all(node: &mut Node) -> Option<()> {
-        match &mut node.content {
-            Content::Text(text) => *text = joined(text)?,
-            Content::Plain {
-                typed: Some(typed),
-                value,
-            } if typed.contains(ESCAPE) => {
-                *typed = joined(typed)?;
-                *value = plain_value(typed);
-            }
-            Content::Plain { .. } => {}
-            Content::List(items) => items.iter_mut().try_for_each(join_all)?,
-            Content::Map(fields) => {
-                for field in fields {
-                    field.name = joined(&field.name)?;
-                    join_all(&mut field.value)?;
-                }
-            }
-        }
-        Some(())
-    }
-
-    fn joined(text: &str) -> Option<String> {
-        let mut units = Vec::with_capacity(text.len());
-        for character in text.chars() {
-            match u32::from(character).checked_sub(MOVED) {
-                Some(half @ 0xd800..0xe000) => units.push(u16::try_from(half).ok()?),
-                _ => units.extend_from_slice(character.encode_utf16(&mut [0; 2])),
-            }
-        }
-        // Where a backslash has no special meaning, the escape is plain text.
-        Some(String::from_utf16(&units).ok()?.replace(ESCAPE, "\\u"))
-    }
 }

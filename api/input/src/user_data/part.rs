@@ -2,6 +2,7 @@
 
 use crate::read::{self, Content, Fault, Field, Node, Room};
 use serde_json::Value;
+use serde_saphyr::{DuplicateKeyPolicy, TagPolicy};
 
 use super::UserData;
 
@@ -41,9 +42,6 @@ const SHARED_LISTS: [&str; 5] = [
     "write_files",
 ];
 
-/// The time that libyaml needs grows with the square of the open brackets.
-const BRACKETS_MAX: usize = 500;
-
 pub fn begins_with(text: &str, prefix: &str) -> bool {
     let start = text.trim_start().get(..prefix.len());
     start.is_some_and(|start| start.eq_ignore_ascii_case(prefix))
@@ -80,18 +78,22 @@ pub fn read(text: &str, mime_type: Option<&str>, room: &Room) -> Result<UserData
     Ok(data)
 }
 
-/// Whether cloud-init can read a cloud-config that is not strict YAML. Like libyaml, it allows repeated keys, and any
-/// indentation within brackets and quotes.
+/// Whether cloud-init can read a cloud-config that Muster's reader refuses, for example for a repeated key.
 fn is_tolerated(text: &str) -> bool {
-    let is_name = |letter: char| letter.is_ascii_alphanumeric() || "-_".contains(letter);
-    // Aliases could expand to gigabytes.
-    let may_have_alias = text
-        .split('*')
-        .skip(1)
-        .any(|rest| rest.starts_with(is_name));
-    !may_have_alias
-        && text.matches(['[', '{']).count() <= BRACKETS_MAX
-        && serde_yaml_ng::from_str::<Value>(text).is_ok_and(|config| config.is_object())
+    let options = serde_saphyr::options! {
+        duplicate_keys: DuplicateKeyPolicy::LastWins,
+        tag_policy: TagPolicy::RejectUnsupported,
+        // Aliases could expand to gigabytes.
+        budget: serde_saphyr::budget! { max_aliases: 0 },
+    };
+    let mended = read::mended_for_cloud_init(text);
+    !text.contains(is_forbidden)
+        && serde_saphyr::from_str_with_options::<Value>(&mended, options)
+            .is_ok_and(|config| config.is_object())
+}
+
+fn is_forbidden(letter: char) -> bool {
+    letter.is_control() && !letter.is_ascii_whitespace()
 }
 
 fn cloud_config(text: &str, room: &Room) -> Result<UserData, Fault> {
@@ -99,7 +101,10 @@ fn cloud_config(text: &str, room: &Room) -> Result<UserData, Fault> {
         return Ok(UserData::unchanged(text));
     };
     let Content::Map(fields) = root.content else {
-        return Err(fault(root.line, "write a cloud-config as `key: value`"));
+        return Err(Fault::new(
+            root.line,
+            "write a cloud-config as `key: value`",
+        ));
     };
     let mut lines = Vec::from_iter(text.split('\n'));
     let mut warnings = Vec::new();
@@ -136,9 +141,8 @@ fn lockout_warning(fields: &[Field]) -> Option<String> {
 
 /// The only YAML document of a text. None if it is empty.
 fn document(text: &str, room: &Room) -> Result<Option<Node>, Fault> {
-    let is_forbidden = |letter: char| letter.is_control() && !letter.is_ascii_whitespace();
     if let Some(index) = text.lines().position(|line| line.contains(is_forbidden)) {
-        return Err(fault(
+        return Err(Fault::new(
             index + 1,
             "YAML cannot have control characters; remove them",
         ));
@@ -148,18 +152,10 @@ fn document(text: &str, room: &Room) -> Result<Option<Node>, Fault> {
         Err(faults) => return faults.into_iter().next().map_or(Ok(None), Err),
     };
     if let Some(second) = documents.get(1) {
-        return Err(fault(
+        return Err(Fault::new(
             second.line,
             "cloud-init reads only one YAML document; merge this one into the first, with each key once",
         ));
     }
     Ok(documents.pop().filter(|root| !root.is_nothing()))
-}
-
-fn fault(line: usize, problem: &str) -> Fault {
-    Fault {
-        line,
-        problem: problem.to_owned(),
-        may_be_windows_1252: false,
-    }
 }

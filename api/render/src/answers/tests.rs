@@ -53,6 +53,10 @@ fn what_installers_take_passes_unchanged() {
     for (format, text) in [
         (CloudConfig, "a: [1,\n2] #\tnote\r\nb: \"\t\"\nc: |\n  x\ty"),
         (CloudConfig, "a: &x {b: !!binary eA==}\nc: {<<: *x}"),
+        (
+            CloudConfig,
+            "runcmd: [[tar, xf, -], [wget, -O, -, a]]\nb: 'c'# note",
+        ),
         (Autoinstall, "kernel: {flavor: hwe}\nsnaps:"),
         (
             Preseed,
@@ -124,6 +128,19 @@ fn a_merge_keeps_spellings_and_never_mixes_two_layouts() {
         "apt:\n  geoip: no\n  primary:\n  - 'no'\n  - 0644\nstorage:\n  config: y",
     );
     assert_eq!(Autoinstall.merged(&text), Some(expected + "\n"));
+}
+
+#[test]
+fn a_merge_keeps_blocks_tags_and_what_only_cloud_init_takes() {
+    let text = whole(
+        CloudConfig,
+        "runcmd: [[tar, xf, -]]# note\nruncmd:\n- |\n  a\n\n   b\n- \"c\\n\"\nx: [{y: !!binary eA==, z: }, !!set {k}, []]",
+    );
+    let expected = whole(
+        CloudConfig,
+        "runcmd:\n- - tar\n  - xf\n  - '-'\n- |\n  a\n\n   b\n- \"c\\n\"\nx:\n- y: !!binary eA==\n  z:\n- !!set\n  k:\n- []\n",
+    );
+    assert_eq!(CloudConfig.merged(&text), Some(expected));
 }
 
 #[test]

@@ -1,13 +1,15 @@
 //! Reads and writes YAML without interpreting its values. Installers read YAML 1.1, in which `0644` and `yes` mean
 //! something else than in Muster's own files, so each value keeps its spelling and its quotes.
 
+use std::borrow::Cow;
 use std::collections::HashMap;
-use std::panic::catch_unwind;
 use std::rc::Rc;
 
-use libyaml_safer::{
-    Emitter, Encoding, Event, EventData, MappingStyle, Mark, Parser, ScalarStyle, SequenceStyle,
+use granit_parser::{
+    ErrorKind, Event, Parser, ScalarKind, ScanError, Span, StrInput, StructureStyle,
 };
+use muster_input::read::mended_for_cloud_init;
+use serde_saphyr::DoubleQuoted;
 
 use super::AnswerFault;
 
@@ -15,10 +17,17 @@ use super::AnswerFault;
 const DEPTH_MAX: usize = 100;
 const SIZE_MAX: usize = 4 << 20;
 
+/// The longest key that needs no `?` before it.
+const KEY_MAX: usize = 1000;
+
+/// What `!!` stands for in a tag.
+const STANDARD_TAGS: &str = "tag:yaml.org,2002:";
+
 /// Whose rules a text must meet.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Dialect {
-    LibYaml,
+    /// Any reader of YAML.
+    Common,
     /// The `SafeLoader` of PyYAML, which cloud-init uses. It rejects a little more.
     PyYaml,
 }
@@ -33,7 +42,7 @@ pub struct YamlNode {
 }
 
 pub enum YamlValue {
-    Scalar(String, ScalarStyle),
+    Scalar(String, ScalarKind),
     List(Vec<YamlNode>),
     /// With repeated keys, as they were written.
     Map(Vec<Pair>),
@@ -98,49 +107,54 @@ impl YamlNode {
     }
 
     pub fn is_null(&self) -> bool {
-        matches!(&*self.value, YamlValue::Scalar(text, ScalarStyle::Plain) if ["", "~", "null", "Null", "NULL"].contains(&text.as_str()))
+        matches!(&*self.value, YamlValue::Scalar(text, ScalarKind::Plain) if ["", "~", "null", "Null", "NULL"].contains(&text.as_str()))
     }
 }
 
 /// The documents of a text.
 pub fn documents(text: &str, dialect: Dialect) -> Result<Vec<YamlNode>, AnswerFault> {
-    // The parser needs a line end after a block of text.
-    let ended = format!("{}\n", text.strip_suffix('\n').unwrap_or(text));
-    let read = || {
-        let mut parser = Parser::new();
-        parser.set_input(ended.as_bytes());
-        Reader {
-            text: &ended,
-            parser,
-            dialect,
-            anchors: HashMap::new(),
-            read_up_to: Mark::default(),
-        }
-        .documents()
+    let is_forbidden = |sign: char| sign.is_control() && !"\t\r\u{85}".contains(sign);
+    if let Some(index) = text.lines().position(|line| line.contains(is_forbidden)) {
+        return Err(AnswerFault::fatal(
+            index + 1,
+            "YAML cannot have control characters",
+        ));
+    }
+    let text = mended_for_cloud_init(text);
+    let options = granit_parser::options! {
+        bom_inside_document_as_content: true,
+        emit_anchor_events: true,
+        emit_unresolved_aliases: true,
     };
-    catch_unwind(read)
-        .unwrap_or_else(|_| Err(AnswerFault::doubt(1, "Muster cannot read this YAML")))
+    Reader {
+        text: &text,
+        parser: Parser::new_from_str_with_options(&text, options),
+        dialect,
+        numbers: HashMap::new(),
+        anchors: HashMap::new(),
+        checked: Span::default(),
+    }
+    .documents()
 }
 
 struct Reader<'a> {
     text: &'a str,
-    parser: Parser<&'a [u8]>,
+    parser: Parser<'a, StrInput<'a>>,
     dialect: Dialect,
-    anchors: HashMap<String, YamlNode>,
-    read_up_to: Mark,
+    /// The number that each name of an anchor has at present, and the value of each number.
+    numbers: HashMap<Cow<'a, str>, usize>,
+    anchors: HashMap<usize, YamlNode>,
+    /// The last value that was checked for tabs.
+    checked: Span,
 }
 
-fn line_of(mark: Mark) -> usize {
-    mark.line as usize + 1
-}
-
-impl Reader<'_> {
+impl<'a> Reader<'a> {
     fn documents(&mut self) -> Result<Vec<YamlNode>, AnswerFault> {
         let mut documents = Vec::new();
         loop {
-            match self.next_event()?.data {
-                EventData::StreamEnd => break,
-                EventData::DocumentStart { .. } => documents.extend(self.node(0, false)?),
+            match self.next_event(None)?.0 {
+                Event::StreamEnd { .. } => break,
+                Event::DocumentStart { .. } => documents.extend(self.node(0, None)?),
                 _ => {}
             }
         }
@@ -156,150 +170,158 @@ impl Reader<'_> {
         }
     }
 
-    fn next_event(&mut self) -> Result<Event, AnswerFault> {
-        let event = self.parser.parse().map_err(|error| self.fault_of(&error))?;
-        if self.dialect == Dialect::PyYaml {
-            self.check_tabs(&event)?;
+    /// `bracket` is the line of the innermost open bracket.
+    fn next_event(&mut self, bracket: Option<usize>) -> Result<(Event<'a>, usize), AnswerFault> {
+        while let Some(next) = self.parser.next_event() {
+            let (event, span) = next.map_err(|error| fault_of(&error, bracket))?;
+            let (is_strict, line) = (self.dialect == Dialect::PyYaml, span.start.line());
+            if let Event::Anchor {
+                anchor_id, name, ..
+            } = event
+            {
+                if self.numbers.insert(name, anchor_id).is_some() && is_strict {
+                    return Err(AnswerFault::fatal(line, "this anchor is defined twice"));
+                }
+                continue;
+            }
+            if is_strict {
+                self.check_tabs(&event, span)?;
+            }
+            return Ok((event, line));
         }
-        Ok(event)
-    }
-
-    fn fault_of(&self, error: &libyaml_safer::Error) -> AnswerFault {
-        let Some(found) = error.problem_mark() else {
-            let has_control =
-                |line: &str| line.contains(|sign: char| sign.is_control() && !sign.is_whitespace());
-            let line = self.text.lines().position(has_control).unwrap_or_default() + 1;
-            return AnswerFault::fatal(line, "YAML cannot have control characters");
-        };
-        let context = error.context().unwrap_or_default();
-        // A missing bracket, quote or colon is noticed only on a later line. A block begins long before its fault.
-        let begun = error.context_mark().filter(|_| !context.contains("block"));
-        // Only libyaml rejects `{key:}`, escaped surrogates, and a block of text that begins with a tab.
-        let at_fault = self.text.get(found.index as usize..).unwrap_or_default();
-        let is_tolerated = [":}", ":,", ":]", ":[", ":{"]
-            .iter()
-            .any(|start| at_fault.starts_with(start))
-            || (at_fault.starts_with(['d', 'D']) && context.ends_with("quoted scalar"))
-            || (at_fault.starts_with('\t') && context.ends_with("block scalar"));
-        AnswerFault {
-            line: line_of(begun.unwrap_or(found)),
-            problem: format!("this is not valid YAML ({})", error.problem()),
-            is_fatal: !is_tolerated,
-        }
+        Err(AnswerFault::doubt(1, "Muster cannot read this YAML"))
     }
 
     /// PyYAML takes a tab only in quotes, in blocks of text and in comments.
-    fn check_tabs(&mut self, event: &Event) -> Result<(), AnswerFault> {
-        let is_quoted =
-            matches!(event.data, EventData::Scalar { style, .. } if style != ScalarStyle::Plain);
-        let end = if is_quoted {
-            event.start_mark
-        } else {
-            event.end_mark
+    fn check_tabs(&mut self, event: &Event<'_>, span: Span) -> Result<(), AnswerFault> {
+        let end = match event {
+            Event::Scalar { style, .. } if !style.is_plain() => span.start,
+            Event::Scalar { style, .. } if !style.is_omitted() => span.end,
+            Event::StreamEnd { .. } => span.end,
+            _ => return Ok(()),
         };
-        let unquoted = self
-            .text
-            .get(self.read_up_to.index as usize..end.index as usize)
-            .unwrap_or_default();
+        let start = std::mem::replace(&mut self.checked, span).end;
+        let range = start.byte_offset().unwrap_or_default()..end.byte_offset().unwrap_or_default();
         let has_tab = |line: &str| {
             line.split('#')
                 .next()
                 .is_some_and(|code| code.contains('\t'))
         };
-        if let Some(offset) = unquoted.lines().position(has_tab) {
-            return Err(AnswerFault::fatal(
-                line_of(self.read_up_to) + offset,
+        match self
+            .text
+            .get(range)
+            .unwrap_or_default()
+            .lines()
+            .position(has_tab)
+        {
+            Some(offset) => Err(AnswerFault::fatal(
+                start.line().max(1) + offset,
                 "cloud-init takes no tab here; use spaces",
-            ));
+            )),
+            None => Ok(()),
         }
-        self.read_up_to = event.end_mark;
-        Ok(())
     }
 
     /// None at the end of a list or a map.
     fn node(
         &mut self,
         depth: usize,
-        is_in_brackets: bool,
+        bracket: Option<usize>,
     ) -> Result<Option<YamlNode>, AnswerFault> {
-        let event = self.next_event()?;
-        let line = line_of(event.start_mark);
-        let too_complex = || {
-            AnswerFault::doubt(
-                line,
-                "this YAML is too large or too deeply nested to be checked and merged",
-            )
-        };
-        let (anchor, tag, value) = match event.data {
-            _ if depth > DEPTH_MAX => return Err(too_complex()),
-            EventData::Alias { anchor } => {
-                let missing = || {
-                    AnswerFault::fatal(
-                        line,
-                        "this alias has no anchor; put a text that begins with * in quotes",
-                    )
-                };
-                return self
-                    .anchors
-                    .get(&anchor)
-                    .cloned()
-                    .map(Some)
-                    .ok_or_else(missing);
+        let (event, line) = self.next_event(bracket)?;
+        let value = match &event {
+            _ if depth > DEPTH_MAX => return Err(too_complex(line)),
+            Event::Alias { anchor_id, .. } => {
+                return self.repeated(Some(anchor_id), line).map(Some);
             }
-            EventData::Scalar {
-                anchor,
-                tag,
-                value,
-                style,
-                ..
-            } => (anchor, tag, YamlValue::Scalar(value, style)),
-            EventData::SequenceStart {
-                anchor, tag, style, ..
-            } => (
-                anchor,
-                tag,
-                YamlValue::List(self.children(depth, style == SequenceStyle::Flow)?),
-            ),
-            EventData::MappingStart {
-                anchor, tag, style, ..
-            } => {
-                let mut children = self
-                    .children(depth, style == MappingStyle::Flow)?
-                    .into_iter();
-                (
-                    anchor,
-                    tag,
-                    YamlValue::Map(
-                        std::iter::from_fn(|| children.next().zip(children.next())).collect(),
-                    ),
+            Event::UnresolvedAlias { name, .. } => {
+                return self.repeated(self.numbers.get(name), line).map(Some);
+            }
+            // The parser gives `~` where nothing is written.
+            Event::Scalar { style, .. } if style.is_omitted() => {
+                YamlValue::Scalar(String::new(), ScalarKind::Plain)
+            }
+            Event::Scalar { value, style, .. } => {
+                YamlValue::Scalar(value.to_string(), style.kind())
+            }
+            Event::SequenceStart { style, .. } => {
+                YamlValue::List(self.children(depth, *style, line)?)
+            }
+            Event::MappingStart { style, .. } => {
+                let mut children = self.children(depth, *style, line)?.into_iter();
+                YamlValue::Map(
+                    std::iter::from_fn(|| children.next().zip(children.next())).collect(),
                 )
             }
             _ => return Ok(None),
         };
         let node = YamlNode {
-            tag,
+            tag: event.tag().map(ToString::to_string),
             ..YamlNode::new(line, value)
         };
         if node.size > SIZE_MAX || node.height > DEPTH_MAX {
-            return Err(too_complex());
+            return Err(too_complex(line));
         }
-        let is_repeated =
-            anchor.is_some_and(|anchor| self.anchors.insert(anchor, node.clone()).is_some());
-        match self.dialect {
-            Dialect::PyYaml if is_repeated => {
-                Err(AnswerFault::fatal(line, "this anchor is defined twice"))
-            }
-            Dialect::PyYaml => check_for_pyyaml(&node, is_in_brackets).map(|()| Some(node)),
-            Dialect::LibYaml => Ok(Some(node)),
+        if self.dialect == Dialect::PyYaml {
+            check_for_pyyaml(&node, bracket.is_some())?;
         }
+        self.anchors
+            .extend(event.anchor_id().map(|number| (number, node.clone())));
+        Ok(Some(node))
     }
 
     fn children(
         &mut self,
         depth: usize,
-        is_in_brackets: bool,
+        style: StructureStyle,
+        line: usize,
     ) -> Result<Vec<YamlNode>, AnswerFault> {
-        std::iter::from_fn(|| self.node(depth + 1, is_in_brackets).transpose()).collect()
+        let bracket = (style == StructureStyle::Flow).then_some(line);
+        std::iter::from_fn(|| self.node(depth + 1, bracket).transpose()).collect()
+    }
+
+    fn repeated(&self, anchor: Option<&usize>, line: usize) -> Result<YamlNode, AnswerFault> {
+        let problem = "this alias has no anchor; put a text that begins with * in quotes";
+        let node = anchor.and_then(|number| self.anchors.get(number));
+        node.cloned()
+            .ok_or_else(|| AnswerFault::fatal(line, problem))
+    }
+}
+
+fn too_complex(line: usize) -> AnswerFault {
+    AnswerFault::doubt(
+        line,
+        "this YAML is too large or too deeply nested to be checked and merged",
+    )
+}
+
+fn fault_of(error: &ScanError, bracket: Option<usize>) -> AnswerFault {
+    let line = error.marker().line();
+    let problem = format!("this is not valid YAML ({})", error.kind());
+    match error.kind() {
+        ErrorKind::RecursionLimitExceeded => too_complex(line),
+        // The parser's message quotes it.
+        ErrorKind::UnexpectedCharacter { .. } => AnswerFault::fatal(
+            line,
+            "this is not valid YAML (a value cannot begin with this character; put it in quotes)",
+        ),
+        // A missing bracket is noticed only on a later line.
+        ErrorKind::BlockEntryInFlowCollection
+        | ErrorKind::ExpectedFlowMappingSeparator
+        | ErrorKind::ExpectedFlowSequenceSeparator
+        | ErrorKind::InvalidColonPlacement => AnswerFault::fatal(bracket.unwrap_or(line), problem),
+        // The parsers of installers may take these.
+        ErrorKind::CommentNotSeparated
+        | ErrorKind::FlowMappingValueAdjacentCollection
+        | ErrorKind::InvalidBlockScalarIndent
+        | ErrorKind::InvalidLowSurrogate
+        | ErrorKind::InvalidUnicodeEscape
+        | ErrorKind::MissingDocumentEndBeforeDirective
+        | ErrorKind::MissingLowSurrogate
+        | ErrorKind::PlainScalarStartsWithDashFlowIndicator
+        | ErrorKind::TabAtBlockScalarStart
+        | ErrorKind::UnpairedLowSurrogate => AnswerFault::doubt(line, problem),
+        _ => AnswerFault::fatal(line, problem),
     }
 }
 
@@ -307,7 +329,7 @@ fn check_for_pyyaml(node: &YamlNode, is_in_brackets: bool) -> Result<(), AnswerF
     if node
         .tag
         .as_ref()
-        .is_some_and(|tag| tag != "!" && !tag.starts_with("tag:yaml.org,2002:"))
+        .is_some_and(|tag| tag != "!" && !tag.starts_with(STANDARD_TAGS))
     {
         return Err(AnswerFault::fatal(
             node.line,
@@ -326,7 +348,7 @@ fn check_for_pyyaml(node: &YamlNode, is_in_brackets: bool) -> Result<(), AnswerF
         ));
     }
     match &*node.value {
-        YamlValue::Scalar(text, ScalarStyle::Plain)
+        YamlValue::Scalar(text, ScalarKind::Plain)
             if text == "=" || (is_in_brackets && text.contains('?')) =>
         {
             Err(AnswerFault::fatal(
@@ -338,62 +360,65 @@ fn check_for_pyyaml(node: &YamlNode, is_in_brackets: bool) -> Result<(), AnswerF
     }
 }
 
-/// One document, with its aliases expanded.
+/// One document, with its aliases expanded. The library writes only values, and would put `0644` in quotes.
 pub fn write(root: &YamlNode) -> Option<String> {
-    let mut bytes = Vec::new();
-    let mut emitter = Emitter::new();
-    emitter.set_output_string(&mut bytes);
-    emitter.set_unicode(true);
-    emitter.set_width(-1);
-    emitter.emit(Event::stream_start(Encoding::Utf8)).ok()?;
-    emitter.emit(Event::document_start(None, &[], true)).ok()?;
-    emit(&mut emitter, root).ok()?;
-    emitter.emit(Event::document_end(true)).ok()?;
-    drop(emitter);
-    String::from_utf8(bytes).ok()
+    let lines = lines(root)?.into_iter();
+    Some(lines.map(|line| line + "\n").collect())
 }
 
-fn emit(emitter: &mut Emitter<'_>, node: &YamlNode) -> libyaml_safer::Result<()> {
-    let (tag, is_untagged) = (node.tag.as_deref(), node.tag.is_none());
-    match &*node.value {
-        YamlValue::Scalar(text, style) => {
-            // Folding changes where lines end.
-            let style = if *style == ScalarStyle::Folded {
-                ScalarStyle::Literal
-            } else {
-                *style
-            };
-            emitter.emit(Event::scalar(
-                None,
-                tag,
-                text,
-                is_untagged,
-                is_untagged,
-                style,
-            ))
-        }
-        YamlValue::List(items) => {
-            emitter.emit(Event::sequence_start(
-                None,
-                tag,
-                is_untagged,
-                SequenceStyle::Block,
-            ))?;
-            items.iter().try_for_each(|item| emit(emitter, item))?;
-            emitter.emit(Event::sequence_end())
-        }
-        YamlValue::Map(pairs) => {
-            emitter.emit(Event::mapping_start(
-                None,
-                tag,
-                is_untagged,
-                MappingStyle::Block,
-            ))?;
-            pairs
-                .iter()
-                .flat_map(|(key, value)| [key, value])
-                .try_for_each(|child| emit(emitter, child))?;
-            emitter.emit(Event::mapping_end())
-        }
+/// The lines of a value without its tag. Those of a text, after the first, are indented.
+fn lines(node: &YamlNode) -> Option<Vec<String>> {
+    let entries: Option<Vec<_>> = match &*node.value {
+        YamlValue::Scalar(text, kind) => return scalar_lines(text, *kind),
+        YamlValue::List(items) if items.is_empty() => return Some(vec!["[]".to_owned()]),
+        YamlValue::Map(pairs) if pairs.is_empty() => return Some(vec!["{}".to_owned()]),
+        YamlValue::List(items) => items.iter().map(|item| entry("-", item)).collect(),
+        YamlValue::Map(pairs) => pairs.iter().map(pair_lines).collect(),
+    };
+    Some(entries?.concat())
+}
+
+fn pair_lines((key, value): &Pair) -> Option<Vec<String>> {
+    match (lines(key)?.as_slice(), &key.tag) {
+        ([name], None) if (1..=KEY_MAX).contains(&name.len()) => entry(&format!("{name}:"), value),
+        _ => Some([entry("?", key)?, entry(":", value)?].concat()),
     }
+}
+
+/// A value after a key or a dash.
+fn entry(start: &str, node: &YamlNode) -> Option<Vec<String>> {
+    let mut lines = lines(node)?.into_iter();
+    let tag = node
+        .tag
+        .as_ref()
+        .map(|tag| tag.replace(STANDARD_TAGS, "!!"));
+    let (indent, begins_below) = match &*node.value {
+        YamlValue::List(items) if !items.is_empty() && start != "-" => ("", true),
+        YamlValue::List(items) => ("  ", !items.is_empty() && tag.is_some()),
+        YamlValue::Map(pairs) => ("  ", !pairs.is_empty() && (start != "-" || tag.is_some())),
+        YamlValue::Scalar(..) => ("", false),
+    };
+    let first = if begins_below { None } else { lines.next() };
+    let words = [Some(start.to_owned()), tag, first].into_iter().flatten();
+    let head = Vec::from_iter(words.filter(|word| !word.is_empty())).join(" ");
+    let rest = lines.map(|line| {
+        if line.is_empty() {
+            line
+        } else {
+            format!("{indent}{line}")
+        }
+    });
+    Some(std::iter::once(head).chain(rest).collect())
+}
+
+fn scalar_lines(text: &str, kind: ScalarKind) -> Option<Vec<String>> {
+    let has_lines = text.contains('\n');
+    let spelled = match kind {
+        ScalarKind::Plain if !has_lines => text.to_owned(),
+        ScalarKind::SingleQuoted if !has_lines => format!("'{}'", text.replace('\'', "''")),
+        ScalarKind::Literal | ScalarKind::Folded => muster_input::yaml::yaml(&text.into()),
+        _ => serde_saphyr::to_string(&DoubleQuoted(text)).ok()?,
+    };
+    let lines = spelled.strip_suffix('\n').unwrap_or(&spelled).split('\n');
+    Some(lines.map(str::to_owned).collect())
 }

@@ -234,15 +234,12 @@ fn yaml_documents(text: &str) -> TeraResult<Vec<Value>> {
         return Err(tera::Error::message(problem));
     }
     // The parser's message can quote the text, which is often a secret.
-    let documents =
-        read::documents_within(text.as_bytes(), read::SMALL_ROOM).map_err(|faults| {
-            let line = faults.first().map_or(1, |fault| fault.line);
-            tera::Error::message(format!(
-                "the input of `from_yaml` is invalid or too complex at line {line}"
-            ))
-        })?;
-    let documents = documents.into_iter().filter(|node| !node.is_nothing());
-    Ok(documents.map(Value::from).collect())
+    read::stored_values(text).map_err(|faults| {
+        let line = faults.first().map_or(1, |fault| fault.line);
+        tera::Error::message(format!(
+            "the input of `from_yaml` is invalid or too complex at line {line}"
+        ))
+    })
 }
 
 /// What a filter says of an input that does not exist.

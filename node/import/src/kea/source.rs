@@ -25,7 +25,7 @@ static TOKEN: LazyLock<Option<Regex>> = LazyLock::new(|| {
 
 /// The named files, and those in the named directories that configure a server.
 pub fn main_files(paths: &[PathBuf]) -> Result<Vec<PathBuf>, Error> {
-    let has_server = |path: &PathBuf| file::text(path).is_ok_and(|text| text.contains("\"Dhcp4\""));
+    let has_server = |path: &PathBuf| files::glance(path).contains("\"Dhcp4\"");
     let mut found = Vec::new();
     for path in paths {
         let mut below = files::below(path)?;
@@ -39,7 +39,8 @@ pub fn main_files(paths: &[PathBuf]) -> Result<Vec<PathBuf>, Error> {
 
 /// Whether a file configures only kea-dhcp-ddns.
 pub fn is_of_ddns(path: &Path) -> bool {
-    file::text(path).is_ok_and(|text| text.contains("\"DhcpDdns\"") && !text.contains("\"Dhcp4\""))
+    let text = files::glance(path);
+    text.contains("\"DhcpDdns\"") && !text.contains("\"Dhcp4\"")
 }
 
 /// The object of a daemon in a file, such as `Dhcp4`. It is entered into the ledger.

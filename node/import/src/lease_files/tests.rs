@@ -93,8 +93,19 @@ fn the_last_record_of_an_address_counts_however_the_file_was_saved() {
 }
 
 #[test]
+fn a_file_in_a_code_page_is_refused_with_its_line() {
+    let text = b"duid 00:01\n0 52:54:00:00:00:0a 10.77.0.100 gr\xf6\xdfe *\n";
+    let refusal = read_files(&[("leases", text)], &["leases"]).err().unwrap();
+    assert!(
+        refusal.to_string().contains("leases:2: this is not UTF-8"),
+        "{refusal}"
+    );
+}
+
+#[test]
 fn dnsmasq_has_endless_leases_durations_and_other_hardware() {
-    let text = b"0 52:54:00:00:00:0a 10.77.0.100 gr\xf6\xdfe *\n600 20- 10.77.0.101 * ff:01\n\
+    let text =
+        b"0 52:54:00:00:00:0a 10.77.0.100 gr\xc3\xb6\xc3\x9fe *\n600 20- 10.77.0.101 * ff:01\n\
         duid 00:01\n1800003600 7 2001:db8::1 * 00:01\nvendorclass 10.77.0.100 4d\n";
     let contents = read_one(text);
     assert!(contents.remarks.contains_key(IPV6));

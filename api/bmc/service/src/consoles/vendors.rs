@@ -7,7 +7,7 @@ use muster_storage::model::BmcSsh;
 use serde::Deserialize;
 
 static VENDORS: LazyLock<BTreeMap<String, Vendor>> =
-    LazyLock::new(|| serde_yaml_ng::from_str(include_str!("vendors.yaml")).unwrap_or_default());
+    LazyLock::new(|| serde_saphyr::from_str(include_str!("vendors.yaml")).unwrap_or_default());
 
 /// Longer than any prompt or escape.
 const TAIL_MAX: usize = 32;
