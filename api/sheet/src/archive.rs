@@ -1,7 +1,7 @@
 //! Bounds what a workbook may cost, before the library reads it.
 //!
 //! The library believes the numbers in a file, and keeps all shared texts and styles. A failed allocation ends the
-//! whole process. So every part of the archive is first read here, with the same XML parser, and nothing is kept.
+//! whole process. So every part of the archive is first read here, with the XML parser that it uses, and nothing is kept.
 
 use std::collections::BTreeMap;
 use std::io::{self, BufReader, Cursor, Read, Seek, SeekFrom};
@@ -127,6 +127,8 @@ impl Counts {
                     depth += 1;
                     self.add(&tag)?;
                 }
+                // The library's version of the parser may end the comment there, and read what was not counted.
+                Ok(Event::Comment(text)) if text.contains("->") => return Err(not_xlsx()),
                 Ok(Event::End(_)) => depth = depth.saturating_sub(1),
                 Ok(Event::Eof) | Err(_) => return Ok(()),
                 Ok(_) => {}

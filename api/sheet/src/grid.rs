@@ -55,19 +55,13 @@ pub fn read(bytes: &[u8], notes: &mut Vec<String>) -> Result<Vec<Row>, Fault> {
         [0xd0, 0xcf, 0x11, 0xe0, ..] => Err(Fault::of_file(
             "this is an old or an encrypted workbook; save it as xlsx without a password, or as CSV",
         )),
-        _ => separated(&text(bytes, notes)?),
+        _ => separated(&muster_input::read::text(bytes).map_err(no_text)?),
     }
 }
 
-fn text(bytes: &[u8], notes: &mut Vec<String>) -> Result<String, Fault> {
-    match muster_input::read::text(bytes) {
-        Ok(text) => Ok(text.into_owned()),
-        Err(fault) if fault.may_be_windows_1252 => {
-            notes.push("the file is not UTF-8, and was read as Windows-1252".to_owned());
-            Ok(encoding_rs::WINDOWS_1252.decode(bytes).0.into_owned())
-        }
-        Err(fault) => Err(Fault::at(fault.line, fault.problem)),
-    }
+fn no_text(fault: muster_input::read::Fault) -> Fault {
+    let advice = "in a spreadsheet, choose the format `CSV UTF-8` or xlsx";
+    Fault::at(fault.line, format!("{}; {advice}", fault.problem))
 }
 
 /// The separator is the one with which some row has the most known headers.
@@ -190,9 +184,23 @@ impl Spent {
     }
 }
 
+/// Spreadsheets forgive more than the library, and repair a file when they save it. The library's own message can quote a cell.
+fn refused(error: XlsxError) -> Fault {
+    let cause = match error {
+        XlsxError::ColumnNumberOverflow | XlsxError::RowNumberOverflow => {
+            "names cells beyond the last possible row or column"
+        }
+        XlsxError::Zip(_) => "is a damaged ZIP archive",
+        _ => return not_xlsx(),
+    };
+    Fault::of_file(format!(
+        "this workbook {cause}; open it in a spreadsheet, and save it as xlsx or as CSV"
+    ))
+}
+
 /// The rows of the visible worksheet with the most known headers.
 fn workbook(bytes: &[u8], notes: &mut Vec<String>) -> Result<Vec<Row>, Fault> {
-    let mut book = Xlsx::new(Bounded::check(bytes)?).map_err(|_| not_xlsx())?;
+    let mut book = Xlsx::new(Bounded::check(bytes)?).map_err(refused)?;
     let mut spent = Spent::default();
     let visible = book
         .sheets_metadata()
@@ -208,7 +216,7 @@ fn workbook(bytes: &[u8], notes: &mut Vec<String>) -> Result<Vec<Row>, Fault> {
         }
     }
     let (_, name, mut rows) = best.ok_or_else(not_xlsx)?;
-    let merged = book.merge_cells_by_sheet_name(name).unwrap_or_default();
+    let merged = book.merge_cells_by_sheet_name(name).map_err(refused)?;
     fill_down(&mut rows, &merged, &mut spent)?;
     if names.len() > 1 {
         notes.push(format!(
@@ -251,15 +259,12 @@ fn worksheet(
 ) -> Result<Vec<Row>, Fault> {
     let mut reader = match book.worksheet_cells_reader(name) {
         Ok(reader) => reader,
-        Err(XlsxError::Xml(_) | XlsxError::Zip(_)) => return Err(not_xlsx()),
-        // It is a chart.
-        Err(_) => return Ok(Vec::new()),
+        // It is a chart, or only a name.
+        Err(XlsxError::NotAWorksheet(_) | XlsxError::WorksheetNotFound(_)) => return Ok(Vec::new()),
+        Err(error) => return Err(refused(error)),
     };
     let mut rows = Vec::<Row>::new();
-    while let Some(found) = reader
-        .next_cell_with_formula_metadata()
-        .map_err(|_| not_xlsx())?
-    {
+    while let Some(found) = reader.next_cell_with_formula_metadata().map_err(refused)? {
         let (text, form) = match &found.value {
             DataRef::String(text) | DataRef::DateTimeIso(text) | DataRef::DurationIso(text) => {
                 (text.clone(), Form::Text)

@@ -1,4 +1,4 @@
-//! Reads a list of machines from a spreadsheet: CSV with any usual separator and encoding, or xlsx.
+//! Reads a list of machines from a spreadsheet: CSV with any usual separator, or xlsx.
 //!
 //! What could be read in two ways, and what a spreadsheet has spoiled, is a [`Fault`] with its row.
 //! No text of this crate quotes a password.

@@ -135,12 +135,18 @@ fn every_way_to_save_a_sheet_gives_the_same_machines() {
     let files = [
         marked.encode_utf16().flat_map(u16::to_le_bytes).collect(),
         marked.encode_utf16().flat_map(u16::to_be_bytes).collect(),
-        PLAIN.chars().map(|c| c as u8).collect(),
         workbook(&[worksheet(&[&["Read me"]], &[]), worksheet(&rows, &[])]),
     ];
     for (at, file) in files.iter().enumerate() {
         assert_eq!(machines(file), expected, "file {at}");
     }
+}
+
+#[test]
+fn a_sheet_in_a_code_page_is_refused_with_its_row() {
+    let said = faults(Vec::from_iter(PLAIN.chars().map(|c| c as u8)));
+    assert!(said.starts_with("row 2: this is not UTF-8"), "{said}");
+    assert!(said.contains("`CSV UTF-8`"), "{said}");
 }
 
 #[test]
@@ -681,10 +687,14 @@ fn one_machine() -> [String; 1] {
 }
 
 #[test]
-fn a_dimension_beyond_the_last_column_is_ignored() {
+fn a_worksheet_beyond_the_last_column_is_refused_and_not_passed_over() {
     let [exact] = one_machine();
     let wrong = exact.replace("<sheetData>", "<dimension ref=\"A1:ZZZ2\"/><sheetData>");
-    assert_eq!(machines(workbook(&[wrong])).len(), 1);
+    let said = faults(workbook(&[wrong, exact]));
+    assert!(
+        said.contains("beyond the last possible row or column; open it"),
+        "{said}"
+    );
 }
 
 #[test]
@@ -725,6 +735,14 @@ fn what_the_library_keeps_of_a_workbook_is_bounded() {
         let said = faults(with(&hostile));
         assert!(said.contains(expected), "{expected}: {said}");
     }
+}
+
+#[test]
+fn a_comment_cannot_hide_parts_from_the_limits() {
+    let [exact] = one_machine();
+    let with = |comment: &str| workbook(&[format!("<!--{comment}-->{exact}")]);
+    assert_eq!(machines(with(" by hand ")).len(), 1);
+    assert!(faults(with(" -x-> <xf/> ")).contains("save it as xlsx"));
 }
 
 #[test]
