@@ -4,6 +4,7 @@
 use std::collections::BTreeSet;
 use std::{ptr, thread};
 
+use jsonschema::error::ValidationErrorKind;
 use jsonschema::{PatternOptions, Validator};
 use serde_json::Value;
 
@@ -111,7 +112,7 @@ fn build(schema: &Value, pattern_bytes: usize) -> Result<Validator, String> {
     options.build(schema).map_err(|error| {
         let said = error.to_string();
         // The library says the same of a pattern that is too large.
-        match said.ends_with("is not a \"regex\"") {
+        match matches!(error.kind(), ValidationErrorKind::Format { format } if format == "regex") {
             true => {
                 said + ", or it is too large; in place of a high count, use `+` and `maxLength`"
             }

@@ -92,7 +92,8 @@ pub fn why(
             wanted("has too many items")
         }
         Kind::UniqueItems => format!("{value} has an item twice"),
-        Kind::Contains => wanted("lacks an item that it needs"),
+        Kind::Contains | Kind::MinContains { .. } => wanted("lacks an item that it needs"),
+        Kind::MaxContains { .. } => wanted("has too many items of one kind"),
         Kind::Not { .. } | Kind::FalseSchema => wanted("is not allowed here"),
         Kind::Format { format } => wanted(&format!("is not a valid {format}")),
         _ => wanted("does not have the right form"),

@@ -1,13 +1,16 @@
 //! Values that no object should have. Older objects may have them, because they were not always checked. A new
 //! one is refused, a stored one only causes a warning.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use muster_input::options::{self, code_of};
 use muster_input::{lacking, missing_secret, no_value, options6};
 use muster_render::template::options_with_token;
 use muster_storage::State;
-use muster_storage::model::{HIDDEN, Mac, Object, Settings};
+use muster_storage::model::{
+    HIDDEN, Listed as _, Mac, Object, ObjectKind, Param, Record, Settings,
+};
 use muster_types::{Problem, bearer};
 use serde_json::Value;
 
@@ -16,6 +19,40 @@ use super::install_params;
 
 /// A field, and its problem.
 type Violation = (String, String);
+
+/// The stored versions of objects that are written. The value of a param may stay as long as its schema does, even if it does
+/// not fit: the schema may have been forced, or an upgrade may read a pattern more strictly.
+pub struct Stored {
+    records: BTreeMap<(ObjectKind, String), Arc<Record<Object>>>,
+    new_schemas: BTreeSet<String>,
+}
+
+impl Stored {
+    pub fn of(state: &State, objects: &[Object]) -> Self {
+        let records = objects.iter().filter_map(|object| {
+            let record = state.object(object.kind(), &object.key())?;
+            Some(((object.kind(), object.key()), Arc::clone(record)))
+        });
+        let params = objects.iter().filter_map(Param::of);
+        let changed = params.filter(|param| {
+            let known = state.param(&param.name);
+            known.is_none_or(|known| known.schema != param.schema)
+        });
+        Self {
+            records: records.collect(),
+            new_schemas: changed.map(|param| param.name.clone()).collect(),
+        }
+    }
+
+    pub fn version_of(&self, object: &Object) -> Option<&Object> {
+        let record = self.records.get(&(object.kind(), object.key()))?;
+        Some(&record.object)
+    }
+
+    pub fn gets_new_schema(&self, param: &str) -> bool {
+        self.new_schemas.contains(param)
+    }
+}
 
 /// Refuses new problems. An object that already has the problem can still be written.
 pub fn check(state: &State, objects: &[Object]) -> Vec<Found> {
@@ -204,7 +241,7 @@ fn same_options(field: &str, options: &BTreeMap<String, String>) -> Vec<Violatio
 
 /// Repeated items of a list, with their positions.
 fn repeated<T: Ord + Copy>(items: impl IntoIterator<Item = T>) -> Vec<(usize, T)> {
-    let mut known = std::collections::BTreeSet::new();
+    let mut known = BTreeSet::new();
     let items = items.into_iter().enumerate();
     items.filter(|(_, item)| !known.insert(*item)).collect()
 }
