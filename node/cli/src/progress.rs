@@ -1,23 +1,21 @@
 //! Shows on a terminal that a command still works. When it has printed nothing for two seconds, a line appears with its
 //! step and the elapsed time. The next output replaces that line.
 
-use std::io::{self, IsTerminal as _, Write as _};
+use std::io::{self, IsTerminal as _};
 use std::sync::{LazyLock, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-use indicatif::{ProgressBar, WeakProgressBar};
+use indicatif::{ProgressBar, ProgressStyle, WeakProgressBar};
 
 const SILENCE: Duration = Duration::from_secs(2);
 pub const TICK: Duration = Duration::from_millis(500);
-const ERASE_LINE: &str = "\r\x1b[K";
 const ANY_STEP: &str = "working";
 
 static LINE: LazyLock<Mutex<StatusLine>> = LazyLock::new(|| {
-    // A pager at the end of a pipe uses the terminal itself.
-    let has_terminal = io::stdout().is_terminal() && io::stderr().is_terminal();
     Mutex::new(StatusLine {
-        is_enabled: has_terminal && std::env::var_os("TERM").is_none_or(|name| name != "dumb"),
-        is_shown: false,
+        // A pager at the end of a pipe uses the terminal itself.
+        is_enabled: io::stdout().is_terminal(),
+        shown: None,
         step: ANY_STEP,
         counts: None,
         started: Instant::now(),
@@ -28,7 +26,7 @@ static LINE: LazyLock<Mutex<StatusLine>> = LazyLock::new(|| {
 
 struct StatusLine {
     is_enabled: bool,
-    is_shown: bool,
+    shown: Option<ProgressBar>,
     step: &'static str,
     /// How far a wait for several machines has come. It is shown in place of the step.
     counts: Option<String>,
@@ -79,21 +77,23 @@ pub fn tick() {
             .silent_since
             .is_some_and(|since| since.elapsed() >= SILENCE)
     {
-        let _ = write!(
-            io::stderr(),
-            "{ERASE_LINE}{}  {} ...",
-            clock(line.started.elapsed()),
-            line.counts.as_deref().unwrap_or(line.step)
-        );
-        line.is_shown = true;
+        let step = line.counts.as_deref().unwrap_or(line.step);
+        let text = format!("{}  {step} ...", clock(line.started.elapsed()));
+        line.shown.get_or_insert_with(bar_of_text).set_message(text);
     }
+}
+
+fn bar_of_text() -> ProgressBar {
+    let style = ProgressStyle::with_template("{msg}");
+    ProgressBar::new_spinner()
+        .with_style(style.unwrap_or_else(|_| ProgressStyle::default_spinner()))
 }
 
 /// Makes room for a text that is about to be printed.
 pub fn before_output(text: &str) {
     let mut line = line();
-    if std::mem::take(&mut line.is_shown) {
-        let _ = write!(io::stderr(), "{ERASE_LINE}");
+    if let Some(shown) = line.shown.take() {
+        shown.finish_and_clear();
     }
     if !text.is_empty() {
         line.silent_since = text.ends_with('\n').then(Instant::now);

@@ -3,6 +3,7 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
+use backon::{ConstantBuilder, Retryable as _};
 use muster_client::{Call, Error as ClientError, Payload, outbound};
 use muster_types::cluster::{LIST_NODES, Node};
 use muster_types::objects::{GET_OBJECT, LIST_OBJECTS};
@@ -20,7 +21,9 @@ const PLACE: &str = "drills/";
 const REPORTS_MAX: usize = 1000;
 
 /// How often the command tries to save a report: the node that it asks may be the one that failed.
-const KEEPING: u32 = 30;
+const KEEPING: ConstantBuilder = ConstantBuilder::new()
+    .with_delay(Duration::from_secs(1))
+    .with_max_times(30);
 
 fn path_of(name: &str) -> String {
     format!("{PLACE}{name}.json")
@@ -35,18 +38,16 @@ pub async fn announce(context: &Context, name: &str) -> Result<(), Error> {
 /// Stores a report as an artifact.
 pub async fn save(context: &Context, report: &Report) -> Result<(), Error> {
     let path = path_of(&report.name);
-    for _ in 0..KEEPING {
-        let call = Call::to(&UPLOAD_ARTIFACT, &[&path]);
-        let call = call.payload(Payload::Json(json!(report)));
-        match context.client.send(call).await {
-            Ok(_) => return context.printer.done(&format!("saved as {}", report.name)),
-            Err(ClientError::Problem { status, .. }) if status < 500 => break,
-            Err(_) => tokio::time::sleep(Duration::from_secs(1)).await,
-        }
-    }
-    Err(Error::Failed(
-        "the report could not be saved; copy it from the output above".to_owned(),
-    ))
+    let call: Call = Call::to(&UPLOAD_ARTIFACT, &[&path]).cast();
+    let call = call.payload(Payload::Json(json!(report)));
+    let saved = (|| context.client.send(call.clone()))
+        .retry(KEEPING)
+        .when(|error| !matches!(error, ClientError::Problem { status: ..500, .. }))
+        .await;
+    saved.map_err(|_| {
+        Error::Failed("the report could not be saved; copy it from the output above".to_owned())
+    })?;
+    context.printer.done(&format!("saved as {}", report.name))
 }
 
 fn name_of(artifact: &Value) -> Option<&str> {

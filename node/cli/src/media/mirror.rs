@@ -3,6 +3,7 @@
 use std::fmt;
 use std::time::Duration;
 
+use hyper_util::client::proxy::matcher::Matcher;
 use muster_client::{chain, outbound};
 use muster_model::Sha256;
 use reqwest::{Client, Proxy, Response, StatusCode, Url, header};
@@ -95,28 +96,17 @@ impl fmt::Display for Address {
 pub struct Mirror {
     pub address: Address,
     http: Client,
-    /// The proxy that requests go through and where it is set, for messages.
+    /// The proxy that requests go through, for messages.
     proxy: Option<String>,
 }
 
-/// The proxy that the environment names for a URL, and its variable. The variables are those that curl reads.
-fn proxy_of_environment(url: &Url) -> Option<(String, String)> {
-    let read = |name: &str| {
-        let names = [name.to_uppercase(), name.to_owned()].into_iter();
-        names
-            .filter_map(|name| Some((std::env::var(&name).ok()?, name)))
-            .find(|(value, _)| !value.is_empty())
-    };
-    let host = url.host_str()?;
-    let (exceptions, _) = read("no_proxy").unwrap_or_default();
-    let mut exceptions = exceptions
-        .split(',')
-        .map(|it| it.trim().trim_start_matches('.'));
-    let is_direct =
-        exceptions.any(|it| it == "*" || host == it || host.ends_with(&format!(".{it}")));
-    read(&format!("{}_proxy", url.scheme()))
-        .or_else(|| read("all_proxy"))
-        .filter(|_| !is_direct)
+/// The proxy that reqwest takes from the environment for a mirror.
+fn proxy_of_environment(mirror: &Address) -> Option<String> {
+    let proxy = Matcher::from_system().intercept(&mirror.to_string().parse().ok()?)?;
+    let (host, scheme) = (proxy.uri().authority()?, mirror.0.scheme());
+    Some(format!(
+        "{host} of the variable {scheme}_proxy or all_proxy"
+    ))
 }
 
 /// Whether a file that should be checksums, a signature or an index of apt is HTML.
@@ -133,14 +123,13 @@ fn is_web_page(bytes: &[u8]) -> bool {
 impl Mirror {
     /// Without a proxy, that of the environment is used.
     pub fn new(address: Address, proxy: Option<&str>) -> Result<Self, Error> {
-        let invalid = |_| {
-            Error::Usage("the URL of the proxy is not valid; write http://HOST:PORT".to_owned())
-        };
+        let invalid =
+            || Error::Usage("the URL of the proxy is not valid; write http://HOST:PORT".to_owned());
         let through = proxy
             .filter(|it| *it != DIRECT)
             .map(Proxy::all)
             .transpose()
-            .map_err(invalid)?;
+            .map_err(|_| invalid())?;
         let builder = || {
             let builder = outbound::http()
                 .connect_timeout(CONNECT_WAIT)
@@ -154,25 +143,18 @@ impl Mirror {
         // A host without any authorities can still use plain HTTP.
         let http = builder()
             .build()
-            .or_else(|_| builder().tls_certs_only([]).build());
-        // Scripts that name a proxy such as `ftp://HOST` work in 0.7.0, which ignores it.
-        if http.is_err() && through.is_some() {
-            let direct = Self::new(address, Some(DIRECT))?;
-            super::warn(
-                "the proxy is ignored, because its URL is not of the form http://HOST:PORT",
-            );
-            return Ok(direct);
-        }
-        let http = http.map_err(|error| Error::Failed(chain(&error)))?;
+            .or_else(|_| builder().tls_certs_only([]).build())
+            .map_err(|error| match through {
+                Some(_) => invalid(),
+                None => Error::Failed(chain(&error)),
+            })?;
         let proxy = match proxy {
             Some(DIRECT) => None,
-            Some(given) => Some((given.to_owned(), String::new())),
-            None => proxy_of_environment(&address.0)
-                .map(|(url, name)| (url, format!(" of the variable {name}"))),
+            Some(given) => Some(given.to_owned()),
+            None => proxy_of_environment(&address),
         };
         // Its URL may have a password.
-        let proxy = proxy
-            .map(|(url, from)| format!("{}{from}", url.rsplit('@').next().unwrap_or_default()));
+        let proxy = proxy.and_then(|url| url.rsplit('@').next().map(str::to_owned));
         Ok(Self {
             address,
             http,

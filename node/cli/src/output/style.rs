@@ -3,7 +3,8 @@
 use std::io::{self, IsTerminal as _};
 use std::sync::LazyLock;
 
-use clap::builder::styling::{AnsiColor, Style};
+use clap::builder::styling::{Ansi256Color, AnsiColor, Color, Style};
+use comfy_table::Cell;
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use serde_json::Value;
@@ -27,6 +28,16 @@ pub fn painted(style: Style, text: &str) -> String {
     match *HAS_COLOURS {
         true => own(&format!("{style}")) + text + &own(&format!("{style:#}")),
         false => text.to_owned(),
+    }
+}
+
+/// As [`painted`], for a cell that is wrapped.
+pub fn painted_cell(style: Style, cell: Cell) -> Cell {
+    match style.get_fg_color() {
+        Some(Color::Ansi(colour)) if *HAS_COLOURS => cell.fg(comfy_table::Color::AnsiValue(
+            Ansi256Color::from(colour).index(),
+        )),
+        _ => cell,
     }
 }
 

@@ -1,20 +1,26 @@
 //! Lays out tables. On a terminal they fit its width; a pipe gets every cell whole, and each row on one line.
 
 use std::io;
+use std::ops::RangeInclusive;
 use std::sync::OnceLock;
 
-use unicode_width::{UnicodeWidthChar as _, UnicodeWidthStr as _};
+use comfy_table::{Cell, ColumnConstraint, ContentArrangement, Row, Table, Width, presets};
+use unicode_width::UnicodeWidthStr as _;
 
 use super::style;
 use crate::terminal;
 
-const GAP: &str = "  ";
+/// The spaces between two columns.
+const GAP: u16 = 2;
 
-/// How narrow columns may get: first so that a MAC or a network stays whole, and then, if that is not enough, further.
-const NARROWEST: [usize; 2] = [18, 8];
+/// How narrow a column may get, even if the table is then too wide.
+const NARROWEST: usize = 8;
 
 /// The most lines into which a cell is wrapped.
 const CELL_LINES_MAX: usize = 10;
+
+/// More characters than these lines can show. `comfy_table` counts widths in 16 bits.
+const CELL_CHARS_MAX: usize = 10_000;
 
 static LAYOUT: OnceLock<Layout> = OnceLock::new();
 
@@ -26,7 +32,7 @@ pub struct Layout {
     /// Leaves out the line with the names of the columns.
     pub omits_header: bool,
     /// The width into which tables must fit.
-    pub width: Option<usize>,
+    pub width: Option<u16>,
 }
 
 impl Layout {
@@ -34,7 +40,7 @@ impl Layout {
     pub fn choose(is_wide: bool, omits_header: bool) {
         let size = rustix::termios::tcgetwinsize(io::stdout()).ok();
         let width = size
-            .map(|size| usize::from(size.ws_col))
+            .map(|size| size.ws_col)
             .filter(|width| *width > 0 && !is_wide);
         LAYOUT.get_or_init(|| Self {
             is_wide,
@@ -51,16 +57,16 @@ impl Layout {
     /// The text of a table.
     pub fn render(self, header: &[&str], rows: &[Vec<String>]) -> String {
         let count = rows.iter().map(Vec::len).fold(header.len(), usize::max);
-        let mut columns: Vec<Column> = (0..count)
+        let columns: Vec<Column> = (0..count)
             .map(|index| Column::new(header, rows, index))
             .collect();
-        if let Some(width) = self.width {
-            fit(&mut columns, width);
+        let shown = usize::from(header.is_empty() || self.omits_header)..=rows.len();
+        let widths = columns.iter().map(|column| column.width + usize::from(GAP));
+        let needed = widths.sum::<usize>().saturating_sub(GAP.into());
+        match self.width {
+            Some(width) if needed > usize::from(width) => wrapped(columns, shown, width),
+            _ => shown.map(|row| whole_line(&columns, row)).collect(),
         }
-        let first = usize::from(header.is_empty() || self.omits_header);
-        (first..=rows.len())
-            .map(|row| lines_of_row(&columns, row))
-            .collect()
     }
 }
 
@@ -99,12 +105,12 @@ impl Column {
         self.cells.get(row).map_or("", String::as_str)
     }
 
-    fn heading_word_width(&self) -> usize {
-        self.cell(0)
-            .split(' ')
-            .map(|word| word.width())
-            .max()
-            .unwrap_or_default()
+    /// A cell that is broken at spaces, or at commas if it is a list.
+    fn wrappable(&self, row: usize) -> Cell {
+        let text = self.cell(row);
+        let cell = Cell::new_owned(text.chars().take(CELL_CHARS_MAX).collect())
+            .set_delimiter(if text.contains(' ') { ' ' } else { ',' });
+        style::painted_cell(style::of_cell(self.cell(0), text), cell)
     }
 
     fn is_empty(&self) -> bool {
@@ -115,84 +121,44 @@ impl Column {
     }
 }
 
-fn total_width(columns: &[Column]) -> usize {
-    columns
-        .iter()
-        .map(|column| column.width + GAP.len())
-        .sum::<usize>()
-        .saturating_sub(GAP.len())
+fn whole_line(columns: &[Column], row: usize) -> String {
+    let mut line = String::new();
+    for column in columns {
+        let text = column.cell(row);
+        line += &style::painted(style::of_cell(column.cell(0), text), text);
+        line += &" ".repeat(column.width.saturating_sub(text.width()) + usize::from(GAP));
+    }
+    format!("{}\n", line.trim_end())
 }
 
-/// Leaves out empty columns, and then narrows the widest ones. The first has the keys, and stays as it is.
-fn fit(columns: &mut Vec<Column>, width: usize) {
-    if total_width(columns) <= width {
-        return;
-    }
+/// Leaves out empty columns, and wraps the widest ones. The first has the keys, and stays as it is.
+fn wrapped(mut columns: Vec<Column>, rows: RangeInclusive<usize>, width: u16) -> String {
     columns
         .extract_if(1.., |column| column.is_empty())
         .for_each(drop);
-    for narrowest in NARROWEST {
-        while total_width(columns) > width {
-            let narrowable = columns
-                .iter_mut()
-                .skip(1)
-                .filter(|column| column.width > narrowest.max(column.heading_word_width()));
-            let Some(widest) = narrowable.max_by_key(|column| column.width) else {
-                break;
-            };
-            widest.width -= 1;
-        }
+    let mut table = Table::new();
+    table
+        .load_style(presets::NOTHING)
+        .set_content_arrangement(ContentArrangement::Dynamic)
+        // The gap after the last column is cut off.
+        .set_width(width.saturating_add(GAP))
+        .style_text_only();
+    for number in rows {
+        let mut row = Row::from(columns.iter().map(|column| column.wrappable(number)));
+        row.max_height(CELL_LINES_MAX);
+        table.add_row(row);
     }
-}
-
-fn lines_of_row(columns: &[Column], row: usize) -> String {
-    let cells: Vec<Vec<String>> = columns
-        .iter()
-        .map(|column| wrapped(column.cell(row), column.width))
-        .collect();
-    let mut text = String::new();
-    for number in 0..cells.iter().map(Vec::len).max().unwrap_or_default() {
-        let parts = columns.iter().zip(&cells).map(|(column, lines)| {
-            let part = lines.get(number).map_or("", String::as_str);
-            let padding = " ".repeat(column.width.saturating_sub(part.width()));
-            style::painted(style::of_cell(column.cell(0), column.cell(row)), part) + &padding
-        });
-        text += parts.collect::<Vec<_>>().join(GAP).trim_end();
-        text.push('\n');
+    for (laid_out, column) in table.column_iter_mut().zip(&columns) {
+        let least = Width::Fixed(column.width.min(NARROWEST) as u16 + GAP);
+        let constraint = match laid_out.index {
+            0 => ColumnConstraint::ContentWidth,
+            _ => ColumnConstraint::LowerBoundary(least),
+        };
+        laid_out.set_padding((0, GAP)).set_constraint(constraint);
     }
-    text
-}
-
-/// Breaks a cell after a space or a comma, or else where its column ends.
-fn wrapped(mut cell: &str, width: usize) -> Vec<String> {
-    let mut lines = Vec::new();
-    while cell.width() > width {
-        if lines.len() + 1 == CELL_LINES_MAX {
-            lines.push(format!("{}…", start_of(cell, width.saturating_sub(1))));
-            return lines;
-        }
-        let start = start_of(cell, width);
-        let ends_a_word = cell
-            .strip_prefix(start)
-            .is_some_and(|rest| rest.starts_with(' '));
-        let end = start
-            .rfind([' ', ','])
-            .filter(|_| !ends_a_word)
-            .map_or(start.len(), |at| at + 1);
-        let (line, rest) = cell.split_at(end);
-        lines.push(line.trim_end().to_owned());
-        cell = rest.trim_start();
-    }
-    lines.push(cell.to_owned());
+    // The cells have no control characters, so each escape is one of the colours.
+    let lines = table.lines();
     lines
-}
-
-/// As much of a text as fits into this width.
-fn start_of(text: &str, width: usize) -> &str {
-    let mut used = 0;
-    let is_beyond = |character: char| {
-        used += character.width().unwrap_or_default();
-        used > width
-    };
-    text.split(is_beyond).next().unwrap_or(text)
+        .map(|line| terminal::own(line.trim_end()) + "\n")
+        .collect()
 }

@@ -2,12 +2,16 @@
 
 use std::time::Duration;
 
+use backon::{BackoffBuilder as _, ExponentialBuilder};
 use muster_client::Error as ClientError;
 
 use crate::Error;
 
-/// The first and the longest pause between two looks.
-const LOOKS: (Duration, Duration) = (Duration::from_millis(200), Duration::from_secs(1));
+/// The pauses between two looks.
+const PAUSES: ExponentialBuilder = ExponentialBuilder::new()
+    .with_min_delay(Duration::from_millis(200))
+    .with_max_delay(Duration::from_secs(1))
+    .without_max_times();
 
 /// For how long no node may answer before the command stops waiting.
 const OUTAGE: Duration = Duration::from_secs(120);
@@ -17,7 +21,7 @@ pub async fn until<T>(
     advice: &str,
     mut look: impl AsyncFnMut() -> Result<Option<T>, Error>,
 ) -> Result<T, Error> {
-    let (mut pause, mut answered) = (LOOKS.0, tokio::time::Instant::now());
+    let (mut pauses, mut answered) = (PAUSES.build(), tokio::time::Instant::now());
     let mut has_warned = false;
     loop {
         match look().await {
@@ -38,7 +42,7 @@ pub async fn until<T>(
                 return Err(error);
             }
         }
+        let pause = pauses.next().unwrap_or_default();
         crate::progress::step("waiting", tokio::time::sleep(pause)).await;
-        pause = (pause * 2).min(LOOKS.1);
     }
 }

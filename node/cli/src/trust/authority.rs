@@ -4,16 +4,12 @@ use std::fmt;
 use std::path::Path;
 use std::str::FromStr;
 
-use base64::Engine as _;
-use base64::engine::general_purpose::STANDARD;
+use pem::{EncodeConfig, LineEnding, Pem};
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject as _;
 use sha2::{Digest as _, Sha256};
 
 use crate::{Error, file_text};
-
-/// How many octets make a line of 64 characters (RFC 7468 §2).
-const LINE_OCTETS: usize = 48;
 
 /// What a client trusts.
 pub struct Authority {
@@ -26,10 +22,9 @@ pub struct Authority {
 impl Authority {
     /// The authority with this certificate.
     pub fn of(certificate: &CertificateDer<'_>) -> Self {
-        let lines = certificate.chunks(LINE_OCTETS);
-        let lines: String = lines.map(|line| STANDARD.encode(line) + "\n").collect();
+        let config = EncodeConfig::new().set_line_ending(LineEnding::LF);
         Self {
-            pem: format!("-----BEGIN CERTIFICATE-----\n{lines}-----END CERTIFICATE-----\n"),
+            pem: pem::encode_config(&Pem::new("CERTIFICATE", certificate.to_vec()), config),
             fingerprint: Fingerprint(Sha256::digest(certificate).into()),
         }
     }

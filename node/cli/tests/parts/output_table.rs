@@ -2,7 +2,7 @@
 
 use muster_cli::test_support::output_table::Layout;
 
-fn rendered(width: Option<usize>) -> String {
+fn rendered(width: Option<u16>) -> String {
     let rows = [
         ["東京", "-", "Memory errors were detected on DIMM A3"],
         ["e\u{301}", "-", "two\nlines"],
@@ -28,5 +28,41 @@ fn a_narrow_terminal_loses_empty_columns_and_no_word() {
     assert_eq!(
         rendered(Some(28)),
         "A     MESSAGE\n東京  Memory errors were\n      detected on DIMM A3\ne\u{301}     two lines\n"
+    );
+}
+
+#[test]
+fn a_huge_cell_is_whole_in_a_pipe_and_has_ten_lines_on_a_terminal() {
+    let huge = "x ".repeat(50_000) + "\x1b[2J";
+    let rows = [vec!["a".to_owned(), huge]];
+    let piped = Layout::default().render(&[], &rows);
+    assert_eq!(piped, format!("a  {} [2J\n", "x ".repeat(50_000)));
+
+    let narrow = Layout {
+        width: Some(40),
+        ..Layout::default()
+    };
+    let shown = narrow.render(&[], &rows);
+    assert_eq!(shown.lines().count(), 10, "{shown}");
+    assert!(shown.ends_with("…\n"), "{shown}");
+    assert!(
+        shown.lines().all(|line| line.chars().count() <= 40),
+        "{shown}"
+    );
+}
+
+#[test]
+fn a_list_is_broken_between_its_items() {
+    let rows = [vec![
+        "a".to_owned(),
+        "52:54:00:00:00:01,52:54:00:00:00:02".to_owned(),
+    ]];
+    let narrow = Layout {
+        width: Some(30),
+        ..Layout::default()
+    };
+    assert_eq!(
+        narrow.render(&[], &rows),
+        "a  52:54:00:00:00:01\n   52:54:00:00:00:02\n"
     );
 }

@@ -152,8 +152,8 @@ fn proxies_and_credentials_are_used_but_not_kept() {
         assert!(mirror.asked().contains(sent), "{line}");
     }
     let unusable = format!("{ADD} --proxy {}", secret.replace("http:", "ftp:"));
-    let said = lab.check(&unusable, 0, "the proxy is ignored");
-    assert!(!said.contains("hidden") && mirror.asked().contains("GET /"));
+    let said = lab.check(&unusable, 2, "the URL of the proxy is not valid");
+    assert!(!said.contains("hidden") && mirror.asked().is_empty());
     assert_eq!(lab.json("media get rocky-9")["mirror"], *url);
     lab.check(&format!("media mirror roky-9 {url}"), 2, "rocky-9");
     lab.done(&format!("media mirror alma-9 {url}"));
@@ -173,7 +173,7 @@ fn a_failed_download_names_its_cause() {
     let dead = tokio::net::TcpSocket::new_v4().unwrap();
     dead.bind(([127, 0, 0, 1], 0).into()).unwrap();
     let dead = dead.local_addr().unwrap();
-    let cause = format!("through the proxy {dead} of the variable HTTP_PROXY");
+    let cause = format!("through the proxy {dead} of the variable http_proxy");
     lab.check(
         &format!("HTTP_PROXY=http://me:hidden@{dead} {ADD}"),
         1,

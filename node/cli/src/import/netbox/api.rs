@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use backon::{ExponentialBuilder, Retryable as _};
 use muster_client::{chain, outbound};
 use muster_import::netbox::Listed;
 use reqwest::header::{ACCEPT, AUTHORIZATION, HeaderMap, HeaderValue, LOCATION};
@@ -29,7 +30,10 @@ const CONNECT_WAIT: Duration = Duration::from_secs(15);
 const PAGE_WAIT: Duration = Duration::from_secs(300);
 
 /// The pauses before a request is repeated, if NetBox or its proxy is busy.
-const RETRY_PAUSES: [Duration; 2] = [Duration::from_secs(1), Duration::from_secs(4)];
+const RETRY_PAUSES: ExponentialBuilder = ExponentialBuilder::new()
+    .with_min_delay(Duration::from_secs(1))
+    .with_factor(4.0)
+    .with_max_times(2);
 
 /// The most characters of NetBox's own words in a message.
 const DETAIL_MAX: usize = 300;
@@ -169,13 +173,10 @@ impl NetBox {
         filters: &[Filter],
         after: usize,
     ) -> Result<Page<T>, ListError> {
-        for pause in RETRY_PAUSES {
-            match self.page(filters, after).await {
-                Err(ListError::Busy(_)) => tokio::time::sleep(pause).await,
-                answer => return answer,
-            }
-        }
-        self.page(filters, after).await
+        (|| self.page::<T>(filters, after))
+            .retry(RETRY_PAUSES)
+            .when(|error| matches!(error, ListError::Busy(_)))
+            .await
     }
 
     async fn page<T: Listed>(
