@@ -96,7 +96,6 @@ pub struct Call<A = Value, B = Value, Q = ()> {
     pub(super) streamed: bool,
     pub(super) once: bool,
     pub(super) patience: Option<Duration>,
-    pub(super) is_new: bool,
     types: PhantomData<fn(B, Q) -> A>,
 }
 
@@ -113,7 +112,6 @@ impl Call {
             streamed: false,
             once: false,
             patience: None,
-            is_new: false,
             types: PhantomData,
         }
     }
@@ -175,7 +173,6 @@ impl<A, B, Q> Call<A, B, Q> {
             streamed: self.streamed,
             once: self.once,
             patience: self.patience,
-            is_new: self.is_new,
             types: PhantomData,
         }
     }
@@ -213,18 +210,11 @@ impl<A, B, Q> Call<A, B, Q> {
         self
     }
 
-    /// Says that nodes of 0.2.0 do not have this path. If one of them answers, the other nodes are tried.
-    #[must_use]
-    pub fn newer(mut self) -> Self {
-        self.is_new = true;
-        self
-    }
-
     /// The same write as a dry run.
     #[must_use]
     pub fn dry_run(mut self) -> Self {
         self.path.insert(0, "dry-run".to_owned());
-        self.newer()
+        self
     }
 
     /// Adds a query parameter.
@@ -237,6 +227,11 @@ impl<A, B, Q> Call<A, B, Q> {
     /// Whether it has this query parameter.
     pub(crate) fn has_query(&self, name: &str) -> bool {
         self.query.iter().any(|(known, _)| known == name)
+    }
+
+    /// Whether one of its keys has a slash. That makes a path which no version has, unless the kind allows such keys.
+    pub(crate) fn has_slash_in_key(&self) -> bool {
+        self.path.iter().any(|part| part.contains('/'))
     }
 
     /// Sets a header.

@@ -1,5 +1,6 @@
 //! Why a request fails.
 
+use muster_types::ProblemReason;
 use muster_types::writes::ProblemBody;
 use serde::Deserialize as _;
 use serde_json::Value;
@@ -41,7 +42,7 @@ pub enum Error {
         /// Why.
         problem: String,
     },
-    /// No node knows the path of the request.
+    /// The nodes that answer are older than this program, and lack the endpoint or a parameter.
     #[error(
         "{0} runs an older version of Muster, which cannot do this; nothing was done. Use an upgraded node"
     )]
@@ -69,6 +70,11 @@ impl Error {
             Self::Problem { body, .. } => ProblemBody::deserialize(body).ok(),
             _ => None,
         }
+    }
+
+    /// What tells this problem from others with its code.
+    pub fn reason(&self) -> Option<ProblemReason> {
+        self.problem()?.reason
     }
 }
 

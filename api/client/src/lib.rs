@@ -5,6 +5,7 @@ mod cause;
 mod error;
 pub mod guard;
 pub mod oidc;
+mod older_node;
 pub mod outbound;
 mod size_limit;
 mod stream;
@@ -246,7 +247,14 @@ impl Client {
                             response.headers().contains_key("muster-stale"),
                             Ordering::Relaxed,
                         );
-                        return succeeded(response).await;
+                        let is_older = older_node::has_sent(&response);
+                        match succeeded(response).await {
+                            Err(error) if is_older && older_node::lacks(&call, &error) => {
+                                let name = self.names.get(index).cloned().unwrap_or_default();
+                                failures.push(Error::OlderNode(name));
+                            }
+                            answer => return answer,
+                        }
                     }
                     Attempt::Next(error) => {
                         if matches!(&error, Error::Problem { code, .. } if code == "keys_full") {
@@ -332,9 +340,6 @@ impl Client {
                     Ok(response) => Attempt::Answer(response),
                     Err(error) => Attempt::Next(error),
                 }
-            }
-            Ok(response) if call.is_new && is_unknown_path(&response) => {
-                Attempt::Next(Error::OlderNode(name.clone()))
             }
             Ok(response) => Attempt::Answer(response),
             Err(error) if error.is_builder() => Attempt::Final(Error::Setup(format!(
@@ -422,12 +427,6 @@ fn may_be_tried_again(response: &Response, call: &Call) -> bool {
         StatusCode::GATEWAY_TIMEOUT => call.has_key(),
         _ => false,
     }
-}
-
-/// Whether a node of 0.2.0 says that it does not have a path. Later versions send their number.
-fn is_unknown_path(response: &Response) -> bool {
-    let has = |name| response.headers().contains_key(name);
-    matches!(response.status().as_u16(), 404 | 405) && has("muster-node") && !has("muster-version")
 }
 
 enum Attempt {

@@ -17,7 +17,7 @@ use rustls_platform_verifier::BuilderVerifierExt as _;
 /// The most characters of a cause. The other server chooses a part of the text.
 const CAUSE_MAX: usize = 300;
 
-/// The start of every HTTP client. Without the `User-Agent`, nodes would answer as to a client of 0.5.0.
+/// The start of every HTTP client. Nodes of 0.8.0 leave fields out of some lists for a client without a `User-Agent`.
 pub fn http() -> reqwest::ClientBuilder {
     reqwest::Client::builder().user_agent(concat!("muster/", env!("CARGO_PKG_VERSION")))
 }

@@ -29,6 +29,8 @@ pub struct Event {
 pub struct Events<'a> {
     client: &'a Client,
     call: Call,
+    /// A watch sends its first id itself, after the list.
+    sends_first_id: bool,
     last: Option<String>,
     body: Option<BoxStream<'static, reqwest::Result<Bytes>>>,
     buffer: Vec<u8>,
@@ -44,7 +46,10 @@ impl Client {
 
     /// As [`Client::events`], with the filters of `/watch`.
     pub fn watch(&self, query: &[(&str, &str)], after: Option<String>) -> Events<'_> {
-        self.stream(Call::to(&WATCH, &[]).newer().cast(), query, after)
+        Events {
+            sends_first_id: true,
+            ..self.stream(Call::to(&WATCH, &[]).cast(), query, after)
+        }
     }
 
     fn stream(&self, call: Call, query: &[(&str, &str)], after: Option<String>) -> Events<'_> {
@@ -55,6 +60,7 @@ impl Client {
         Events {
             client: self,
             call,
+            sends_first_id: false,
             last: after,
             body: None,
             buffer: Vec::new(),
@@ -89,8 +95,7 @@ impl Events<'_> {
                         call = call.header("last-event-id", last.clone());
                     }
                     let response = self.client.send(call).await?;
-                    // A watch sends its first id itself, after the list.
-                    if self.last.is_none() && !self.call.is_new {
+                    if self.last.is_none() && !self.sends_first_id {
                         // If the stream breaks before its first event, it resumes where it started.
                         let begun = response.headers().get("muster-revision");
                         self.last = begun

@@ -60,13 +60,7 @@ impl Client {
                 .collect();
             let call =
                 Call::to(&uploads::ANNOUNCE_UPLOADS, &[]).body(&Announcement { files, everywhere });
-            match self.send(call).await {
-                // A node of an older version needs no announcement.
-                Err(Error::Problem {
-                    status: 404 | 405, ..
-                }) => return Ok(()),
-                answer => answer?,
-            };
+            self.send(call).await?;
         }
         Ok(())
     }

@@ -49,17 +49,11 @@ pub async fn run(context: &Context, options: &InventoryOptions) -> Result<(), Er
         selector.conditions.push(format!("name={}", quoted(name)));
     }
     let condition = selector.condition()?;
-    let call = Call::to(&LIST_HOSTS, &[]).newer();
+    let call = Call::to(&LIST_HOSTS, &[]);
     let call = condition
         .into_iter()
         .fold(call, |call, it| call.query("where", it));
     let items = pages(context, call, None).await?;
-    // Newer nodes send the field even if it is null.
-    if items.iter().any(|item| item.get("pool").is_none()) {
-        eprintln!(
-            "muster: warning: the node runs an older version of Muster, so the inventory lacks pools, holders and phases"
-        );
-    }
     let hosts: Vec<InventoryHost> = items.iter().map(read).collect::<Result<_, _>>()?;
     if let Some(warning) = tenant_warning(&hosts) {
         eprintln!("muster: warning: {warning}");

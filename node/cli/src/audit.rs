@@ -168,10 +168,7 @@ async fn pages(
     };
     while left_out.more && left > 0 {
         query.limit = Some(left.min(PAGE_DEFAULT as u64) as usize);
-        let call = Call::to(&LIST_AUDIT, &[])
-            .with(&query)
-            .newer()
-            .patience(PATIENCE);
+        let call = Call::to(&LIST_AUDIT, &[]).with(&query).patience(PATIENCE);
         let (page, json) = context.client.ask_with_json(call).await?;
         query.after = page.next;
         left_out.more = query.after.is_some();
@@ -185,9 +182,7 @@ async fn pages(
 
 async fn verify(context: &Context, head: Option<Head>) -> Result<(), Error> {
     let head = head.map(|head| head.to_string());
-    let call = Call::to(&VERIFY_AUDIT, &[])
-        .with(&VerifyQuery { head })
-        .newer();
+    let call = Call::to(&VERIFY_AUDIT, &[]).with(&VerifyQuery { head });
     let (report, json) = context
         .client
         .ask_with_json(call.patience(PATIENCE))

@@ -54,12 +54,10 @@ pub async fn run(context: &Context, flags: RotateCa) -> Result<(), Error> {
         client, printer, ..
     } = context;
     if flags.cancel {
-        client
-            .send(Call::to(&CANCEL_CA_ROTATION, &[]).newer())
-            .await?;
+        client.send(Call::to(&CANCEL_CA_ROTATION, &[])).await?;
         return printer.done("the cluster keeps its CA, and trusts no other one");
     }
-    let call = Call::to(&GET_CA_ROTATION, &[]).newer();
+    let call = Call::to(&GET_CA_ROTATION, &[]);
     let (status, json) = client.ask_with_json(call).await?;
     if flags.status {
         return match printer.for_programs() {
@@ -120,7 +118,7 @@ impl RotateCa {
 
 /// Begins a rotation, or finds the one that is under way. Returns it with the new CA and its digest.
 async fn begin(context: &Context) -> Result<(CaRotation, Authority, Sha256), Error> {
-    let call = Call::to(&BEGIN_CA_ROTATION, &[]).body(&Nothing {}).newer();
+    let call = Call::to(&BEGIN_CA_ROTATION, &[]).body(&Nothing {});
     let begun = context.client.ask(call).await?;
     let next = begun.next_ca_pem.as_deref().and_then(Authority::parse);
     let digest = begun.next_ca_sha256.as_deref();
@@ -186,12 +184,6 @@ fn for_people(status: &CaRotation) -> String {
     };
     let rest = if !status.affected.is_empty() {
         affected(status)
-    } else if !status.obstacles.is_empty() {
-        // A node of 0.7.0 sends only these.
-        format!(
-            "The old CA is still needed:\n- {}\n",
-            status.obstacles.join("\n- ")
-        )
     } else if next.is_some() {
         "All nodes and agents have it; run `muster cluster rotate-ca` to finish.\n".to_owned()
     } else {

@@ -66,18 +66,14 @@ async fn set(context: &Context, options: SetOptions) -> Result<(), Error> {
     }
     let path = ["certificates", name];
     // A patch keeps the description.
-    let write = match context
-        .client
-        .json(Call::to(&GET_OBJECT, &path).newer())
-        .await
-    {
+    let write = match context.client.json(Call::to(&GET_OBJECT, &path)).await {
         Ok(_) => Call::to(&PATCH_OBJECT, &path).body(&PatchBody(body)).cast(),
         Err(ClientError::Problem { status: 404, .. }) => {
             Call::to(&PUT_OBJECT, &path).body(&ObjectBody(body))
         }
         Err(error) => return Err(error.into()),
     };
-    let answer = context.client.json(options.mode.of(write.newer())).await?;
+    let answer = context.client.json(options.mode.of(write)).await?;
     if options.mode.dry_run {
         return options.mode.print_changes(context, vec![answer]);
     }

@@ -168,11 +168,7 @@ pub async fn run(context: &Context, command: ClusterCommand) -> Result<(), Error
         ClusterCommand::ConfirmOff { node } => {
             let done = format!("node {node} is confirmed to be off");
             client
-                .send(
-                    Call::to(&CONFIRM_NODE_OFF, &[])
-                        .body(&RemovedNode { node })
-                        .newer(),
-                )
+                .send(Call::to(&CONFIRM_NODE_OFF, &[]).body(&RemovedNode { node }))
                 .await?;
             printer.done(&done)
         }
@@ -202,11 +198,7 @@ pub async fn run(context: &Context, command: ClusterCommand) -> Result<(), Error
         }
         ClusterCommand::Resume => {
             client
-                .send(
-                    Call::to(&muster_types::power::RESUME_CLUSTER, &[])
-                        .body(&Nothing {})
-                        .newer(),
-                )
+                .send(Call::to(&muster_types::power::RESUME_CLUSTER, &[]).body(&Nothing {}))
                 .await?;
             printer.done("the cluster acts on machines; `muster doctor` lists the installs, releases and jobs that still wait for you")
         }
@@ -216,9 +208,7 @@ pub async fn run(context: &Context, command: ClusterCommand) -> Result<(), Error
         } => {
             let done = format!("node {node} takes work again");
             let choice = NodeChoice { node: Some(node) };
-            client
-                .send(Call::to(&END_DRAIN, &[]).body(&choice).newer())
-                .await?;
+            client.send(Call::to(&END_DRAIN, &[]).body(&choice)).await?;
             printer.done(&done)
         }
         ClusterCommand::Drain {
@@ -256,7 +246,7 @@ async fn what_if(context: &Context, nodes: &[String]) -> Result<(), Error> {
     let query = OutageQuery {
         nodes: Some(nodes.join(",")),
     };
-    let call = Call::to(&GET_OUTAGE, &[]).with(&query).newer();
+    let call = Call::to(&GET_OUTAGE, &[]).with(&query);
     let (outage, json) = context.client.ask_with_json(call).await?;
     if context.printer.for_programs() {
         context.printer.object(&json)?;

@@ -162,7 +162,7 @@ pub enum Command {
     /// Manage machines, the servers that Muster provisions.
     ///
     /// The key of a machine is its name, UUID, MAC or IP address.
-    #[command(subcommand, alias = "machine")]
+    #[command(subcommand)]
     Machines(MachineVerb),
     /// Run a command on machines, as root, and print their outputs.
     ///
@@ -247,9 +247,6 @@ pub enum Command {
     /// Load it by `source <(muster completion bash)`, `source <(muster completion zsh)` or
     /// `muster completion fish | source`. The Debian package installs all three.
     Completion(CompletionOptions),
-    /// Print the version.
-    #[command(hide = true)]
-    Version,
     /// Write the man pages.
     #[command(hide = true)]
     Manual {

@@ -25,7 +25,7 @@ pub enum ContentVerb {
     /// List the content packs that are installed, and those that can be.
     List(Source),
     /// Show what a content pack does, which params it takes, and which objects it has.
-    #[command(alias = "get")]
+    #[command(visible_alias = "get")]
     Show {
         /// Name of the content pack.
         name: String,
@@ -42,7 +42,7 @@ pub enum ContentVerb {
     /// running install uses.
     Upgrade(UpgradeOptions),
     /// Remove a content pack with all its objects. This is refused while something needs it.
-    #[command(alias = "delete")]
+    #[command(visible_alias = "delete")]
     Remove {
         /// Name of the content pack.
         name: String,
@@ -110,7 +110,7 @@ pub async fn run(context: &Context, verb: ContentVerb) -> Result<(), Error> {
         ContentVerb::Upgrade(options) => install::upgrade(context, &options).await,
         ContentVerb::Copy { name, dir } => copy::run(context, &name, &dir).await,
         ContentVerb::Remove { name, force, mode } => {
-            let call = Call::to(&DELETE_OBJECT, &["content", &name]).newer();
+            let call = Call::to(&DELETE_OBJECT, &["content", &name]);
             mode.delete(
                 context,
                 forced(call, force).cast(),

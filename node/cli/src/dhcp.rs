@@ -64,7 +64,7 @@ pub async fn run(context: &Context, verb: DhcpVerb) -> Result<(), Error> {
         let call = Call::to(&COMPARE_DHCP, &[]).body(&Exchanges {
             exchanges: part.to_vec(),
         });
-        items.extend(context.client.ask(call.newer()).await?.items);
+        items.extend(context.client.ask(call).await?.items);
     }
     // A client is compared once for each stage of its boot.
     let clients = BTreeSet::from_iter(items.iter().map(|it| &it.client)).len();

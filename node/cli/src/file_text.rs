@@ -51,7 +51,7 @@ pub fn passphrase(path: &Path) -> Result<String, Error> {
     Ok(passphrase)
 }
 
-/// All but the line ends at the end, as 0.6.0 reads a password.
+/// All but the line ends at the end.
 pub fn exact_secret(path: &Path) -> Result<String, Error> {
     Ok(text(path)?.trim_end_matches(['\r', '\n']).to_owned())
 }

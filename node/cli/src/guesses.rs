@@ -70,7 +70,7 @@ fn synonym(typed: &str) -> Option<&'static str> {
         "deploy" | "provision" | "reinstall" => {
             "`muster machines install NAME --bootenv OS` installs a machine"
         }
-        "host" | "hosts" | "servers" | "system" | "systems" => {
+        "machine" | "host" | "hosts" | "servers" | "system" | "systems" => {
             "`muster machines list` lists the machines"
         }
         "reboot" | "restart" => "`muster machines power cycle NAME` power-cycles a machine",
@@ -80,6 +80,7 @@ fn synonym(typed: &str) -> Option<&'static str> {
         }
         "network" | "networks" => "`muster subnets list` lists the networks",
         "setup" | "configure" => "`muster init` sets up a new site",
+        "version" => "`muster --version` prints the version",
         "ui" | "dashboard" => "`muster status` prints the URL of the web console",
         _ => return None,
     })

@@ -1,5 +1,5 @@
 //! Nodes name the parameters of the API in their hints, as in "repeat the request with force". A parameter and its flag
-//! have the same name, so people at the command line get "with --force". This works with nodes of all versions.
+//! have the same name, so people at the command line get "with --force".
 
 use clap::{ArgMatches, Command};
 use regex::{Captures, Regex};

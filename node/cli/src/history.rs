@@ -33,7 +33,7 @@ struct Named {
 
 impl Named {
     fn call<A, B, Q>(&self, endpoint: &Endpoint<A, B, Q>) -> Call<A, B, Q> {
-        Call::to(endpoint, &[self.kind.plural(), &self.key]).newer()
+        Call::to(endpoint, &[self.kind.plural(), &self.key])
     }
 }
 

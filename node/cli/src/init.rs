@@ -59,12 +59,8 @@ pub async fn run(context: &Context, options: &InitOptions) -> Result<(), Error> 
     let answers = options
         .answers
         .complete(prompt, &network, status::site_keys(context).await?)?;
-    let call = Call::to(&MAKE_SITE_FILE, &[]).body(&answers).newer();
+    let call = Call::to(&MAKE_SITE_FILE, &[]).body(&answers);
     let text = context.client.ask(call).await?.text;
-    if answers.unknown_bootenv.is_some() && !text.contains("unknown_bootenv") {
-        let advice = "this node is too old for --unknown; leave it out, and change the setting `unknown_bootenv` afterwards";
-        return Err(Error::Failed(advice.to_owned()));
-    }
     File::create_new(&options.out)
         .and_then(|mut out| out.write_all(text.as_bytes()))
         .map_err(|error| {
@@ -95,7 +91,6 @@ async fn probe(context: &Context, options: &InitOptions) -> Result<Vec<NodeNetwo
     };
     let call = Call::to(&LIST_NODE_NETWORKS, &[])
         .with(&query)
-        .newer()
         .patience(PROBE_WAIT);
     let NodeNetworks { node, mut networks } = context.client.ask(call).await?;
     if networks.is_empty() {

@@ -28,7 +28,6 @@ use crate::{Context, Error};
 #[derive(Debug, Subcommand)]
 pub enum JobVerb {
     /// List jobs, the newest first.
-    #[command(alias = "ls")]
     List {
         /// Only jobs of this machine.
         #[arg(long, value_name = "MACHINE")]
@@ -126,9 +125,7 @@ pub async fn run(context: &Context, verb: JobVerb) -> Result<(), Error> {
         whole: WholeJob { job, consent },
         machines,
     } = meant;
-    let call = Call::to(&STEER_JOB, &[&job])
-        .body(&JobDecision { action, machines })
-        .newer();
+    let call = Call::to(&STEER_JOB, &[&job]).body(&JobDecision { action, machines });
     let mode = consent.mode;
     let may_run_twice = action == Steering::Retry
         && consent.asks()
@@ -163,7 +160,7 @@ async fn delete(context: &Context, WholeJob { job, consent }: WholeJob) -> Resul
             )))?;
         }
     }
-    let call = Call::to(&DELETE_JOB, &[&job]).newer();
+    let call = Call::to(&DELETE_JOB, &[&job]);
     consent
         .mode
         .write(context, call, &format!("job {job} is deleted"))
@@ -171,10 +168,7 @@ async fn delete(context: &Context, WholeJob { job, consent }: WholeJob) -> Resul
 }
 
 async fn get(context: &Context, job: &str) -> Result<Job, Error> {
-    Ok(context
-        .client
-        .ask(Call::to(&GET_JOB, &[job]).newer())
-        .await?)
+    Ok(context.client.ask(Call::to(&GET_JOB, &[job])).await?)
 }
 
 /// The machines of a job. `filter` is a parameter of the query.
@@ -183,7 +177,7 @@ async fn machines(
     job: u64,
     filter: Option<(&str, &str)>,
 ) -> Result<Vec<JobMachine>, Error> {
-    let call = Call::to(&LIST_JOB_MACHINES, &[&job.to_string()]).newer();
+    let call = Call::to(&LIST_JOB_MACHINES, &[&job.to_string()]);
     let call = filter
         .into_iter()
         .fold(call, |call, (name, value)| call.query(name, value));
@@ -231,13 +225,8 @@ fn summary(job: &Job) -> String {
 }
 
 async fn list(context: &Context, query: JobsQuery, limit: usize) -> Result<(), Error> {
-    let mut items = pages_up_to(
-        context,
-        Call::to(&LIST_JOBS, &[]).with(&query).newer(),
-        None,
-        limit,
-    )
-    .await?;
+    let mut items =
+        pages_up_to(context, Call::to(&LIST_JOBS, &[]).with(&query), None, limit).await?;
     items.truncate(limit);
     if !context.printer.is_table() {
         return context.printer.list(

@@ -6,9 +6,8 @@ mod import;
 use std::net::Ipv4Addr;
 
 use clap::Subcommand;
-use muster_client::{Call, Error as ClientError};
+use muster_client::Call;
 use muster_types::leases::{EXPLAIN_LEASE, GET_PAST_LEASE, LeaseStory, When};
-use muster_types::objects::GET_OBJECT;
 use muster_types::values::Fields;
 use serde::Serialize;
 use serde_json::Value;
@@ -64,18 +63,8 @@ pub async fn run(context: &Context, verb: LeaseVerb) -> Result<(), Error> {
         LeaseVerb::Export(options) => export::run(context, &options).await,
         LeaseVerb::At { time, address } => at(context, [time, vec![address]].concat()).await,
         LeaseVerb::Why { key } => {
-            let ask = |key: &str| {
-                context
-                    .client
-                    .ask_with_json(Call::to(&EXPLAIN_LEASE, &[key]))
-            };
-            let (story, json) = match ask(&key).await {
-                // A node of 0.2.0 does not accept a machine here: ask for its first MAC.
-                Err(ClientError::Problem { status: 400, .. }) => {
-                    ask(&first_card(context, &key).await?).await?
-                }
-                story => story?,
-            };
+            let call = Call::to(&EXPLAIN_LEASE, &[&key]);
+            let (story, json) = context.client.ask_with_json(call).await?;
             match context.printer.for_programs() {
                 true => context.printer.object(&json),
                 false => context.printer.text(&for_people(&key, &story)),
@@ -95,7 +84,7 @@ async fn at(context: &Context, words: Vec<String>) -> Result<(), Error> {
     };
     let time = moment::parse(&time.join(" ")).map_err(Error::Usage)?;
     let call = Call::to(&GET_PAST_LEASE, &[address]).with(&When { time: Some(time) });
-    let (answer, json) = context.client.ask_with_json(call.newer()).await?;
+    let (answer, json) = context.client.ask_with_json(call).await?;
     if context.printer.for_programs() {
         return context.printer.object(&json);
     }
@@ -111,13 +100,6 @@ async fn at(context: &Context, words: Vec<String>) -> Result<(), Error> {
             format!("This client had {address} at {at}:\n{lease}")
         }
     })
-}
-
-async fn first_card(context: &Context, key: &str) -> Result<String, Error> {
-    let call = Call::to(&GET_OBJECT, &["machines", key]);
-    let machine = context.client.json(call).await?;
-    let mac = machine.pointer("/macs/0").and_then(Value::as_str);
-    Ok(mac.unwrap_or(key).to_owned())
 }
 
 /// A title, and below it a line for each item; nothing if there are no items.

@@ -16,7 +16,6 @@ mod ca_rotation;
 mod certificates;
 mod cluster;
 mod command;
-mod compat;
 mod completion;
 mod confirm;
 mod connection;
@@ -145,11 +144,6 @@ fn error_text(error: &Error, connection: &Connection) -> String {
     if let Some(text) = connection.chosen.as_ref().and_then(|it| it.explain(error)) {
         return text;
     }
-    if matches!(error, Error::Api(error) if compat::lacks_request(error)) {
-        return format!(
-            "{error}; if the node runs an older version of Muster, use an upgraded one"
-        );
-    }
     let Error::Api(ClientError::Problem {
         status: 401,
         detail,
@@ -190,7 +184,6 @@ fn execute(
 ) -> Result<(), Error> {
     match command {
         Command::Host(_) => return Err(host::missing()),
-        Command::Version => return printer.text(&Cli::command().render_version()),
         Command::Explain { path } => return explain::run(printer, path.as_deref()),
         Command::Backup(options) if options.check => return backup::check(printer, host, &options),
         Command::Import(options) => return import::run(printer, &options),
@@ -286,7 +279,7 @@ async fn online(context: &Context, command: Command) -> Result<(), Error> {
         Command::Leases(verb) => leases::run(context, verb).await,
         Command::Artifacts(verb) => artifacts::run(context, verb).await,
         Command::Whoami => {
-            let account = context.client.json(Call::to(&WHOAMI, &[]).newer());
+            let account = context.client.json(Call::to(&WHOAMI, &[]));
             context.printer.object(&account.await?)
         }
         Command::Tokens(verb) => tokens::run(context, verb).await,
@@ -307,7 +300,6 @@ async fn online(context: &Context, command: Command) -> Result<(), Error> {
         | Command::Terraform(_)
         | Command::Manual { .. }
         | Command::Doctor(_)
-        | Command::Version
         | Command::Explain { .. }
         | Command::Support(_) => Err(Error::Usage("this command needs no server".to_owned())),
     }

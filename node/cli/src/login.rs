@@ -202,7 +202,7 @@ async fn with_credentials(
         .transpose()?;
     complete_credentials(connection, in_file.as_deref())?;
     match attempt(connection).await {
-        // 0.6.0 made the blank lines of a file a part of the password that it set.
+        // A stored password may have the blank lines of its file, if it was set before 0.7.0.
         Err(Error::Api(ClientError::Problem { status: 401, .. }))
             if in_file.is_some() && in_file != connection.password =>
         {

@@ -215,9 +215,7 @@ pub async fn run(context: &Context, verb: MachineVerb) -> Result<(), Error> {
             consent,
         } => {
             let done = format!("{machine} is renamed to {name}");
-            let call = Call::to(&RENAME_MACHINE, &[&machine])
-                .body(&NewName { name })
-                .newer();
+            let call = Call::to(&RENAME_MACHINE, &[&machine]).body(&NewName { name });
             consent
                 .review_write(context, call.clone(), Vec::new())
                 .await?;
@@ -316,7 +314,7 @@ async fn print_secrets(
     let query = SecretQuery { param };
     let secrets = async |machine: &str| {
         let call = Call::to(&GET_MACHINE_SECRETS, &[machine]).with(&query);
-        Ok(requests::items(context.client.json(call.newer()).await?))
+        Ok(requests::items(context.client.json(call).await?))
     };
     each::list(
         context,

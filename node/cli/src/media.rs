@@ -49,7 +49,6 @@ pub enum MediaVerb {
     /// run the command again: it continues where it stopped.
     Import(import::ImportOptions),
     /// List the media: for which OS, how large, how old, and on which nodes.
-    #[command(alias = "ls")]
     List(ListOptions),
     /// Show one.
     Get {
@@ -58,7 +57,7 @@ pub enum MediaVerb {
         key: String,
     },
     /// Remove an installer image and its files. This is refused while something needs it.
-    #[command(alias = "delete")]
+    #[command(visible_alias = "delete")]
     Remove {
         /// Name of the installer image.
         #[arg(value_name = "NAME")]
@@ -93,7 +92,7 @@ pub async fn run(context: &Context, verb: MediaVerb) -> Result<(), Error> {
 
 /// A request about one medium.
 fn call<A, B>(endpoint: &Endpoint<A, B>, name: &str) -> Call<A, B> {
-    Call::to(endpoint, &["media", name]).newer()
+    Call::to(endpoint, &["media", name])
 }
 
 /// The systems of the cluster, and those of this program.

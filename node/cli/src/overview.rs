@@ -2,13 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use muster_client::{Call, Error as ClientError};
+use muster_client::Call;
 use muster_model::Settings;
 use muster_model::state::MachineStatus;
-use muster_types::fields::{DISKLESS, DISKS};
 use muster_types::health::MachineHealth;
 use muster_types::lifecycle::{DiskContents, DiskState, DisklessOs, StatusFlag};
-use muster_types::machines::{Install, Lock, Phase};
+use muster_types::machines::{Install, Lock};
 use muster_types::objects::{GET_OBJECT, SEARCH};
 use muster_types::power::Power;
 use muster_types::selector::quoted;
@@ -16,14 +15,12 @@ use muster_types::values::Time;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use crate::output::{Layout, friendly, plain};
+use crate::output::{Layout, plain};
 use crate::requests::{pages, read};
 use crate::{Context, Error};
 
-const FIELDS: &str = "name,uuid,macs,labels,bootenv,available,address,addresses6,last_seen,install,locked,in_use,power,health";
-
-/// The fields that nodes of 0.6.0 lack.
-const STATUS_FIELDS: &str = "status,status_reason,status_flag,disk";
+const FIELDS: &str = "name,uuid,macs,labels,bootenv,available,address,addresses6,last_seen,install,locked,in_use,power,health,\
+                      status,status_reason,status_flag,disk,diskless";
 
 /// How many machines one search names.
 pub const KEYS_PER_SEARCH: usize = 50;
@@ -54,14 +51,9 @@ pub struct Overview {
 }
 
 impl Overview {
-    /// Nodes of 0.6.0 have only the phase of the last install.
+    /// A dash if the user may not read it.
     pub fn status(&self) -> String {
-        self.status.clone().unwrap_or_else(|| {
-            friendly(
-                "phase",
-                &self.install.as_ref().map(|install| &install.phase),
-            )
-        })
+        self.status.clone().unwrap_or_else(|| "-".to_owned())
     }
 
     pub fn reason(&self) -> Option<&str> {
@@ -120,19 +112,12 @@ impl Overview {
             .collect()
     }
 
-    /// The bootenv of the OS that it has. With nodes of 0.6.0, only the last install tells.
+    /// The bootenv of the OS that it has.
     pub fn installed_os(&self) -> Option<&String> {
-        match &self.disk {
-            Some(disk) => disk
-                .bootenv
-                .as_ref()
-                .filter(|_| disk.contents == DiskContents::Os),
-            None => self
-                .install
-                .as_ref()
-                .filter(|install| matches!(install.phase, Phase::Installed | Phase::Unconfirmed))
-                .map(|install| &install.bootenv),
-        }
+        let disk = self.disk.as_ref()?;
+        disk.bootenv
+            .as_ref()
+            .filter(|_| disk.contents == DiskContents::Os)
     }
 
     /// The diskless OS that it runs.
@@ -216,31 +201,8 @@ pub async fn fields<A, B, Q>(
     search: Call<A, B, Q>,
     further: &[&str],
 ) -> Result<Vec<Value>, Error> {
-    let search: Call = search.cast();
-    let mut wanted = [&[FIELDS, STATUS_FIELDS, DISKLESS], further].concat();
-    let ask = async |wanted: &[&str]| {
-        pages(
-            context,
-            search.clone().query("fields", wanted.join(",")),
-            None,
-        )
-        .await
-    };
-    let mut answer = ask(&wanted).await;
-    // Older nodes refuse the fields that they do not know: 0.7.0 the first of these, and 0.6.0 both.
-    for newer in [&[DISKS, DISKLESS][..], &[STATUS_FIELDS]] {
-        let is_refused = matches!(
-            answer,
-            Err(Error::Api(ClientError::Problem {
-                status: 400 | 422,
-                ..
-            }))
-        );
-        if is_refused && wanted.extract_if(.., |field| newer.contains(field)).count() > 0 {
-            answer = ask(&wanted).await;
-        }
-    }
-    let mut machines = answer?;
+    let wanted = [&[FIELDS], further].concat().join(",");
+    let mut machines = pages(context, search.query("fields", wanted), None).await?;
     for machine in machines.iter_mut().filter_map(Value::as_object_mut) {
         machine.retain(|_, value| !value.is_null());
     }
@@ -258,7 +220,6 @@ pub async fn fields_by(
     for some in keys.chunks(KEYS_PER_SEARCH) {
         let values: Vec<String> = some.iter().map(|key| quoted(key)).collect();
         let search = Call::to(&SEARCH, &["machines"])
-            .newer()
             .query("where", format!("{field} in ({})", values.join(",")));
         machines.extend(fields(context, search, further).await?);
     }

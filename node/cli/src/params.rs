@@ -113,8 +113,7 @@ pub async fn read_for_order(
     Given::file_or_prompt(file).read(name, &schema)
 }
 
-/// What stands for the declaration of the param `user-data`. Up to 0.7.0 a file became a YAML value, and a site's own template
-/// may rely on that.
+/// What stands for the declaration of the param `user-data`. A site's own template that reads it gets a YAML value.
 async fn user_data_declaration(context: &Context) -> Result<Value, Error> {
     let call = search("templates", None).query("fields", "name,contents,owned_by");
     let templates = match requests::pages(context, call, None).await {

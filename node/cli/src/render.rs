@@ -6,7 +6,6 @@ use muster_client::Call;
 use muster_types::machines::{DraftContents, RENDER_DRAFT, RENDER_TEMPLATE, RenderQuery};
 use similar::{Algorithm, TextDiff};
 
-use super::resource::search;
 use super::{Context, Error, files};
 
 /// A text for a machine.
@@ -69,11 +68,6 @@ impl Rendering {
         machine: &str,
         draft: Option<&str>,
     ) -> Result<String, Error> {
-        if self.bootenv.is_some() {
-            // A node of 0.2.0 would ignore the parameter, but it refuses this request.
-            let probe = search("machines", None).query("limit", "1");
-            context.client.send(probe).await?;
-        }
         let call = match draft.map(str::to_owned) {
             None => Call::to(&RENDER_TEMPLATE, &[machine]).cast(),
             Some(contents) => Call::to(&RENDER_DRAFT, &[machine]).body(&DraftContents { contents }),

@@ -112,13 +112,9 @@ pub async fn pages<A, B, Q>(
     pages_up_to(context, call, after, usize::MAX).await
 }
 
-/// The request that lists all objects of a kind. Nodes of 0.2.0 lack some kinds.
+/// The request that lists all objects of a kind.
 pub fn list_of(kind: ObjectKind) -> Call<Page<Item>, (), ListQuery> {
-    let call = Call::to(&LIST_OBJECTS, &[kind.plural()]);
-    match muster_model::schema::needs(&kind) {
-        ..=2 => call,
-        _ => call.newer(),
-    }
+    Call::to(&LIST_OBJECTS, &[kind.plural()])
 }
 
 /// Pages of a list, until there are `enough` items or no more pages.

@@ -19,7 +19,7 @@ pub async fn print(
     key: &str,
     param: Option<String>,
 ) -> Result<(), Error> {
-    let call = Call::to(endpoint, &[key]).newer();
+    let call = Call::to(endpoint, &[key]);
     let printer = context.printer;
     if param.is_none() {
         let page = context.client.json(call).await?;

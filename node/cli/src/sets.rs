@@ -35,15 +35,15 @@ pub async fn run(context: &Context, verb: SetVerb) -> Result<(), Error> {
     let (client, printer) = (&context.client, context.printer);
     match verb {
         SetVerb::List => {
-            let sets = client.json(Call::to(&LIST_SETS, &[]).newer()).await?;
+            let sets = client.json(Call::to(&LIST_SETS, &[])).await?;
             printer.list(items(sets), &["name", "objects"])
         }
         SetVerb::Get { set } => {
-            let call = Call::to(&GET_SET, &[&set.to_string()]).newer();
+            let call = Call::to(&GET_SET, &[&set.to_string()]);
             printer.list(items(client.json(call).await?), &["kind", "key"])
         }
         SetVerb::Forget { set, mode } => {
-            let call = Call::to(&FORGET_SET, &[&set.to_string()]).newer();
+            let call = Call::to(&FORGET_SET, &[&set.to_string()]);
             mode.write(context, call, &format!("set {set} is forgotten"))
                 .await
         }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use muster_client::{Call, Error as ClientError};
+use muster_client::Call;
 use muster_input::params::ssh_keys;
 use muster_model::state::GLOBAL;
 use muster_model::{Bootenv, Medium, ObjectKind, Subnet, Subnet6};
@@ -13,7 +13,7 @@ use serde::Serialize;
 use crate::output::{aligned, shown};
 use crate::requests::{if_allowed, list_of, pages};
 use crate::resource::{search, stored};
-use crate::{Context, Error, compat, confirm};
+use crate::{Context, Error, confirm};
 
 /// What the command shows. A part is `None` if the user may not read it.
 #[derive(Serialize)]
@@ -143,12 +143,10 @@ async fn subnets(context: &Context) -> Result<Vec<SubnetStatus>, Error> {
     Ok(subnets.into_iter().map(status).chain(subnets6).collect())
 }
 
-/// The IPv6 subnets that the user may read. A node of 0.5.0 has none.
+/// The IPv6 subnets that the user may read.
 pub async fn subnets6(context: &Context) -> Result<Vec<Subnet6>, Error> {
-    match stored::all(context, list_of(ObjectKind::Subnet6)).await {
-        Err(Error::Api(error)) if compat::lacks_kind(&error) => Ok(Vec::new()),
-        subnets => Ok(if_allowed(subnets)?.unwrap_or_default()),
-    }
+    let subnets = stored::all(context, list_of(ObjectKind::Subnet6)).await;
+    Ok(if_allowed(subnets)?.unwrap_or_default())
 }
 
 async fn media(context: &Context) -> Result<Vec<Medium>, Error> {
@@ -163,19 +161,8 @@ async fn count(context: &Context, resource: &str, condition: Option<&str>) -> Re
 }
 
 async fn machines(context: &Context) -> Result<MachineCounts, Error> {
-    let machines = match pages(
-        context,
-        search("machines", None).query("fields", STATUS),
-        None,
-    )
-    .await
-    {
-        // Nodes of 0.6.0 do not know the field.
-        Err(Error::Api(ClientError::Problem {
-            status: 400 | 422, ..
-        })) => Vec::new(),
-        machines => machines?,
-    };
+    let call = search("machines", None).query("fields", STATUS);
+    let machines = pages(context, call, None).await?;
     let mut by_status = BTreeMap::new();
     for status in machines
         .iter()

@@ -4,9 +4,6 @@
 pub mod ansible {
     pub use crate::ansible::{InventoryOptions, inventory, tenant_warning, variables_of};
 }
-pub mod compat {
-    pub use crate::compat::{reason, unfit_params};
-}
 pub mod completion_line {
     pub use crate::completion::line::Line;
 }

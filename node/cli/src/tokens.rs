@@ -60,7 +60,7 @@ pub struct CreateOptions {
     #[arg(long)]
     name: String,
     /// Allow only what both the user and one of these roles allow [default: all that the user may do].
-    #[arg(long, alias = "role", value_name = "A,B", value_delimiter = ',')]
+    #[arg(long, value_name = "A,B", value_delimiter = ',')]
     roles: Option<Vec<String>>,
     /// Make the token valid for this long.
     #[arg(long, value_name = "TIME", default_value = "90d", value_parser = duration)]
@@ -89,7 +89,7 @@ pub async fn run(context: &Context, verb: TokenVerb) -> Result<(), Error> {
 
 /// The request that revokes the token with this id.
 pub fn revocation(id: &str) -> Call<Done, ()> {
-    Call::to(&REVOKE_TOKEN, &[id]).newer()
+    Call::to(&REVOKE_TOKEN, &[id])
 }
 
 async fn list(context: &Context, user: Option<String>) -> Result<Vec<Sent<TokenInfo>>, Error> {
@@ -97,14 +97,14 @@ async fn list(context: &Context, user: Option<String>) -> Result<Vec<Sent<TokenI
         user,
         ..TokenQuery::default()
     });
-    let mut tokens = Sent::<TokenInfo>::all(pages(context, call.newer(), None).await?)?;
+    let mut tokens = Sent::<TokenInfo>::all(pages(context, call, None).await?)?;
     tokens.sort_by_cached_key(|it| (it.user.clone(), it.created_at.clone()));
     Ok(tokens)
 }
 
 async fn create(context: &Context, options: CreateOptions) -> Result<(), Error> {
     // This also finds a node that is new enough.
-    let own = context.client.ask(Call::to(&WHOAMI, &[]).newer()).await?;
+    let own = context.client.ask(Call::to(&WHOAMI, &[])).await?;
     let wanted = NewToken {
         name: Some(options.name),
         roles: options.roles,

@@ -4,9 +4,8 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
-use muster_client::{Call, Error as ClientError};
+use muster_client::Call;
 use muster_model::ObjectKind;
-use muster_model::access::ADMIN;
 use muster_types::access::{
     CHECK_RIGHT, CREATE_TOKEN, Decision, LIST_TOKENS, NewPassword, NewToken, REVOKE_TOKENS,
     RightQuery, SET_PASSWORD, WHOAMI,
@@ -63,13 +62,7 @@ pub struct AddOptions {
     /// Name of the user.
     name: String,
     /// Give it these roles, for example `viewer`, `operator` or `admin`.
-    #[arg(
-        long,
-        alias = "role",
-        required = true,
-        value_name = "A,B",
-        value_delimiter = ','
-    )]
+    #[arg(long, required = true, value_name = "A,B", value_delimiter = ',')]
     roles: Vec<String>,
     /// Give it no password, so that it gets in by tokens only.
     #[arg(long, conflicts_with = "password_file")]
@@ -151,14 +144,10 @@ pub async fn run(context: &Context, verb: UserVerb) -> Result<(), Error> {
 }
 
 async fn own_name(context: &Context) -> Result<String, Error> {
-    match context.client.ask(Call::to(&WHOAMI, &[]).newer()).await {
-        // Nodes of 0.2.0 cannot tell, and there every user is an administrator.
-        Err(ClientError::OlderNode(_)) => Ok(ADMIN.to_owned()),
-        own => Ok(own?.user),
-    }
+    Ok(context.client.ask(Call::to(&WHOAMI, &[])).await?.user)
 }
 
-/// A new password ends only sessions. Older nodes cannot list tokens, and then this says nothing.
+/// A new password ends only sessions. This says nothing if the tokens cannot be listed.
 async fn tell_of_tokens(context: &Context, user: &str) {
     // The password of this very command may be the old one, and must not be recorded as a wrong guess.
     if context.client.has_password() {
@@ -235,7 +224,7 @@ async fn can(context: &Context, options: CanOptions) -> Result<(), Error> {
         key,
         field,
     });
-    let (Decision { allowed, reason }, json) = context.client.ask_with_json(call.newer()).await?;
+    let (Decision { allowed, reason }, json) = context.client.ask_with_json(call).await?;
     match context.printer.for_programs() {
         true => context.printer.object(&json)?,
         false => context

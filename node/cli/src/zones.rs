@@ -50,7 +50,7 @@ pub async fn run(context: &Context, verb: ZoneVerb) -> Result<(), Error> {
         ZoneVerb::Adopt(args) => handover::adopt(context, &args).await,
         ZoneVerb::HandBack { args, to } => handover::hand_back(context, &args, to).await,
         ZoneVerb::Names { key } => {
-            let call = Call::to(&LIST_ZONE_NAMES, &[key.as_str()]).newer();
+            let call = Call::to(&LIST_ZONE_NAMES, &[key.as_str()]);
             let names = pages(context, call, None).await?;
             context.printer.list(names, &COLUMNS)
         }

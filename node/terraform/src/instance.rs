@@ -23,7 +23,7 @@ use muster_types::claims::{
 use tokio_util::sync::CancellationToken;
 
 use crate::change::{Applied, Change, Plan, ResourceState};
-use crate::site::{self, Failure, PATIENCE, PAUSE, has_code, lacks_field};
+use crate::site::{self, Failure, PATIENCE, PAUSE, has_code};
 use crate::value::Value;
 pub use checks::release_warnings;
 use claims::{Holding, claims_of, items, only_machine, query};
@@ -260,19 +260,16 @@ impl Instances {
         uuid: &str,
         deadline: Instant,
     ) -> Result<Vec<String>, String> {
-        let mut order = Release {
+        let order = Release {
             machines: vec![uuid.to_owned()],
             holder: Some(claim.holder.clone()),
             claim: Some(claim.id),
         };
         loop {
-            let call = Call::to(&RELEASE_MACHINES, &[]).newer().body(&order);
+            let call = Call::to(&RELEASE_MACHINES, &[]).body(&order);
             match client.ask(call).await {
                 Ok(released) => return Ok(released.warnings),
                 Err(error) if has_code(&error, Code::NotFound.word()) => return Ok(Vec::new()),
-                Err(error) if order.claim.is_some() && lacks_field(&error, "claim") => {
-                    order.claim = None
-                }
                 Err(error) => drop(self.goes_on(unread(error.into()), deadline).await?),
             }
         }
@@ -286,10 +283,7 @@ impl Instances {
         uuid: &str,
         deadline: Instant,
     ) -> Result<(), String> {
-        let call: Call = Call::to(&LIST_POOLED, &[])
-            .newer()
-            .with(&query(holder))
-            .cast();
+        let call: Call = Call::to(&LIST_POOLED, &[]).with(&query(holder)).cast();
         loop {
             let progress = match site::read_once(client, &call).await {
                 Ok(page) => {
@@ -339,27 +333,10 @@ async fn send_claim(
     order: &NewClaim,
     is_dry_run: bool,
 ) -> Result<Option<Claim>, Error> {
-    let send = async |order: &NewClaim| {
-        let call = Call::to(&CLAIM_MACHINES, &[]).newer().body(order);
-        client
-            .ask(if is_dry_run { call.dry_run() } else { call })
-            .await
-    };
-    match send(order).await {
+    let call = Call::to(&CLAIM_MACHINES, &[]).body(order);
+    let call = if is_dry_run { call.dry_run() } else { call };
+    match client.ask(call).await {
         Err(error) if has_code(&error, Code::Exists.word()) => Ok(None),
-        // A node of 0.5.0 would hand out the claim that the holder has.
-        Err(error) if lacks_field(&error, "creation") => {
-            let page = client.json(claims_of(&order.holder)).await?;
-            let mut known = page["items"].as_array().into_iter().flatten();
-            if known.any(|claim| claim["pool"] == order.pool) {
-                return Ok(None);
-            }
-            let plain = NewClaim {
-                creation: None,
-                ..order.clone()
-            };
-            send(&plain).await.map(Some)
-        }
         result => result.map(Some),
     }
 }

@@ -143,9 +143,7 @@ impl Objects {
         if self.is_renamed(&prior.state, planned)
             && let Some(Json::String(name)) = fields.remove("name")
         {
-            let call = Call::to(&RENAME_MACHINE, &[key_of(&prior.state)])
-                .newer()
-                .body(&NewName { name });
+            let call = Call::to(&RENAME_MACHINE, &[key_of(&prior.state)]).body(&NewName { name });
             warnings = client.ask(call).await.map_err(told)?.warnings;
         }
         let answer = match prior.state.is_null() {
@@ -223,17 +221,9 @@ async fn add_origin_of_bootenv(client: &Client, machine: &mut Json) -> Result<()
         "name={}",
         quoted(machine["name"].as_str().unwrap_or_default())
     );
-    let search = Call::to(&SEARCH, &["machines"])
-        .newer()
-        .query("where", condition);
+    let search = Call::to(&SEARCH, &["machines"]).query("where", condition);
     let search = search.query("fields", format!("bootenv,{BOOTENV_BY_JOB}"));
-    let page = match client.json(search).await {
-        // Nodes up to 0.5.0 do not know the field.
-        Err(muster_client::Error::Problem {
-            status: 400 | 422, ..
-        }) => return Ok(()),
-        page => page.map_err(told)?,
-    };
+    let page = client.json(search).await.map_err(told)?;
     if let (Json::Object(fields), Json::Object(found)) = (machine, &page["items"][0]) {
         fields.extend(found.clone());
     }

@@ -2,6 +2,7 @@
 
 use std::time::{Duration, Instant};
 
+use backon::{ConstantBuilder, Retryable as _};
 use muster_client::{Call, Client, Error};
 use muster_types::Code;
 use serde::Deserialize;
@@ -118,22 +119,14 @@ pub fn has_code(error: &Error, wanted: &str) -> bool {
     matches!(error, Error::Problem { code, .. } if code == wanted)
 }
 
-/// Whether a node of an older version has refused a request because it does not know this field.
-pub fn lacks_field(error: &Error, field: &str) -> bool {
-    matches!(error, Error::Problem { status: 422, body, .. } if body["field"] == field)
-}
-
 /// Reads something that may not exist. Only an answer that a quorum has confirmed counts, because a plan would create
 /// again what an old answer lacks.
 pub async fn read(client: &Client, call: &Call) -> Result<Option<Json>, Failure> {
     let deadline = Instant::now() + PATIENCE;
-    loop {
-        match read_once(client, call).await {
-            Err(failure) if failure.may_pass && Instant::now() < deadline => {}
-            result => return result,
-        }
-        tokio::time::sleep(PAUSE).await;
-    }
+    (|| read_once(client, call))
+        .retry(ConstantBuilder::new().with_delay(PAUSE).without_max_times())
+        .when(|failure| failure.may_pass && Instant::now() < deadline)
+        .await
 }
 
 /// As [`read`], but asks each node at most once.

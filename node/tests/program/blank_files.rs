@@ -12,7 +12,7 @@ fn blank_lines_are_no_part_of_a_password() {
     let (user, _site) = logged_in();
     let saved = "correct-horse-staple\n   ";
     fs::write(user.path("saved"), format!("{saved}\n")).unwrap();
-    // As 0.6.0 has set it from this file.
+    // A password that was stored before 0.7.0 has the blank lines of its file.
     apply(
         &user,
         &[json!({"kind": "user", "name": "eve", "roles": ["admin"], "password": saved})],

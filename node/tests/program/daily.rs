@@ -190,7 +190,7 @@ fn people_get_statuses_and_programs_the_released_columns() {
     desk.done("machines lock web2 --reason database");
     let rows = "web1 pending os - - - - - web2 unknown - - - - - locked";
     assert_eq!(
-        words(&desk.done("machine ls -l rack=r1")),
+        words(&desk.done("machines list -l rack=r1")),
         format!("NAME STATUS OS POWER HEALTH ADDRESS SEEN NOTES {rows}")
     );
     assert_eq!(

@@ -398,7 +398,7 @@ fn every_field_is_explained_as_the_node_takes_it() {
     let document = ask(dir, "GET /openapi.json");
     for kind in ObjectKind::ALL {
         let text = explain(kind.singular());
-        let object = serde_yaml_ng::from_str(text.split_once("Example:\n").unwrap().1).unwrap();
+        let object = serde_saphyr::from_str(text.split_once("Example:\n").unwrap().1).unwrap();
         let sample = Sample {
             dir,
             kind,

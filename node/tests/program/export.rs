@@ -280,7 +280,7 @@ fn another_cluster_asks_for_the_credentials_that_an_export_hides() {
     user.done(&sites[1].login);
     let asked = user.check("apply -f export.yaml", 1, "--secrets");
     let (_, form) = asked.split_once("--secrets FILE:\n").unwrap();
-    let mut form: Vec<Value> = serde_yaml_ng::from_str(form).unwrap();
+    let mut form: Vec<Value> = serde_saphyr::from_str(form).unwrap();
     for object in site_with_credentials() {
         let is_its = |entry: &&mut Value| entry["name"] == object["name"];
         let entry = form.iter_mut().find(is_its).unwrap();

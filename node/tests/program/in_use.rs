@@ -112,11 +112,7 @@ fn claims_in_a_backup_of_schema_6_stay_in_doubt_after_resume_and_finalize() {
     let dir = user.path("new");
     let _node = started(&mut serve(&dir), &dir);
     user.done("--data-dir new content upgrade --yes");
-    user.check(
-        "--data-dir new content install kubernetes",
-        0,
-        "cannot mark machines as in use yet",
-    );
+    user.done("--data-dir new content install kubernetes");
     for step in ["resume", "finalize"] {
         user.done(&format!("--data-dir new cluster {step}"));
         for machine in ["p1", "p2"] {
@@ -125,7 +121,6 @@ fn claims_in_a_backup_of_schema_6_stay_in_doubt_after_resume_and_finalize() {
         }
     }
     user.done("--data-dir new params set kubernetes-member prod --machine m2");
-    user.done("--data-dir new content upgrade kubernetes --yes");
     user.check("--data-dir new machines list", 0, MEMBER);
 }
 

@@ -4,6 +4,7 @@
 
 mod planted_secrets;
 mod process;
+mod stand_in;
 
 mod agents;
 mod ansible;
@@ -36,13 +37,14 @@ mod import_provisioners;
 mod in_use;
 mod ipv6;
 mod job_metrics;
+mod last_release;
 mod lease_files;
 mod login;
 mod media;
+mod migration;
 mod missing;
 mod newer_node;
 mod offered;
-mod older_node;
 mod params;
 mod proxy;
 mod render;

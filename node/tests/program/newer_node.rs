@@ -8,8 +8,8 @@ use std::sync::mpsc::{Receiver, channel};
 
 use serde_json::Value;
 
-use crate::older_node::request;
 use crate::process::{Operator, said, serve, started};
+use crate::stand_in::request;
 
 /// Adds a field to all that looks like an object, a part of a content pack, or a step.
 fn add_fields(value: &mut Value) {

@@ -13,10 +13,10 @@ use serde_json::{Value, json};
 
 use crate::doctor::unpacked;
 use crate::export::{Generator, MARK, apply, printed};
-use crate::older_node::request;
 use crate::process::said;
 use crate::process::workstation::{Workstation, until};
 use crate::site_files::logged_in;
+use crate::stand_in::request;
 
 /// The address of the receivers. Webhooks are not called on loopback.
 const HOST: &str = "10.77.0.9";

@@ -7,8 +7,8 @@ use std::os::unix::net::UnixStream;
 use std::path::Path;
 use std::sync::Arc;
 
-use crate::older_node::tls_of;
 use crate::process::workstation::Workstation;
+use crate::stand_in::tls_of;
 
 const LIMIT: u64 = 100_000;
 

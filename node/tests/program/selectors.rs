@@ -13,7 +13,7 @@ fn many_machines_are_listed_and_changed() {
     fs::write(user.path("site.yaml"), machines(1..=1100)).unwrap();
     user.done("apply -f site.yaml");
     let json: Vec<Value> = serde_json::from_str(&user.done("machines list -o json")).unwrap();
-    let yaml: Vec<Value> = serde_yaml_ng::from_str(&user.done("machines list -o yaml")).unwrap();
+    let yaml: Vec<Value> = serde_saphyr::from_str(&user.done("machines list -o yaml")).unwrap();
     assert_eq!((json.len(), json == yaml), (1101, true));
     assert_eq!(user.done("machines list -o json -l none"), "[]\n");
     let table = user

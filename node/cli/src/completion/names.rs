@@ -4,13 +4,12 @@ use std::time::Duration;
 
 use futures::future::select_ok;
 use muster_client::{Call, Client, Error as ClientError};
-use muster_types::objects::{LIST_OBJECTS, Match, Matches, SEARCH};
+use muster_types::objects::{Match, Matches, SEARCH};
 use muster_types::resource::Resource;
 use muster_types::selector::quoted;
 
 use crate::Connection;
 use crate::connection::choice;
-use crate::resource::Listing;
 
 /// How long a press of Tab may wait for the cluster.
 const WAIT: Duration = Duration::from_millis(1500);
@@ -52,27 +51,9 @@ pub fn keys(connection: &Connection, resource: Resource, prefix: &str) -> Option
 
 async fn page(node: &Client, resource: Resource, prefix: &str) -> Result<Matches, ClientError> {
     let (plural, key) = (resource.plural(), resource.key_field());
-    let limited = |call: Listing| call.once().query("limit", KEYS_MAX.to_string());
-    let search = limited(Call::to(&SEARCH, &[plural]))
+    let search = Call::to(&SEARCH, &[plural])
         .query("where", format!("{key}~{}", quoted(&format!("{prefix}*"))))
-        .query("fields", key);
-    match node.ask(search).await {
-        // Nodes of 0.2.0 cannot search, but lists that are sorted as text can begin just before the prefix.
-        Err(ClientError::Problem { status: 404, .. }) => {
-            let list = limited(Call::to(&LIST_OBJECTS, &[plural]).cast());
-            match just_before(prefix).filter(|_| key != "address" && resource != Resource::Nodes) {
-                Some(after) => node.ask(list.query("after", after)).await,
-                None => node.ask(list).await,
-            }
-        }
-        answer => answer,
-    }
-}
-
-/// A text that is sorted after all keys that come before the prefix.
-fn just_before(prefix: &str) -> Option<String> {
-    let mut text = prefix.to_owned();
-    let lower = char::from_u32(u32::from(text.pop()?).checked_sub(1)?)?;
-    text.extend([lower, char::MAX]);
-    Some(text)
+        .query("fields", key)
+        .query("limit", KEYS_MAX.to_string());
+    node.ask(search.once()).await
 }

@@ -10,7 +10,7 @@ use serde_json::Value;
 
 use crate::requests::pages;
 use crate::resource::search;
-use crate::{Context, Error, compat, confirm};
+use crate::{Context, Error, confirm};
 use muster_content::{Catalog, Catalogs, Names};
 
 /// Nodes find these params only under their own names.
@@ -86,7 +86,7 @@ impl Taken {
         ] {
             let call = search(kind.plural(), None).query("fields", fields);
             let items = match pages(context, call, None).await {
-                // Older nodes have no tasks, and not everybody may read them. A clash is refused all the same.
+                // Not everybody may read these. A clash is refused all the same.
                 Err(_) if matches!(kind, ObjectKind::Task | ObjectKind::Workflow) => Vec::new(),
                 items => items?,
             };
@@ -314,7 +314,8 @@ pub async fn settle(
 /// A site may also use the name of a param without declaring it. The cluster notices that if the values do not fit.
 pub fn with_offer(error: ClientError, command: &str) -> Error {
     let detail = error.to_string();
-    let flags: Vec<_> = compat::unfit_params(&error)
+    let unfit = error.problem().unwrap_or_default().params;
+    let flags: Vec<_> = unfit
         .iter()
         .map(|name| format!("--rename param/{name}=muster-{name}"))
         .collect();

@@ -16,7 +16,7 @@ use crate::duration::duration;
 use crate::requests::{forced, tell, tell_of_trial};
 use crate::resource::consent::Consent;
 use crate::resource::{Mode, diff};
-use crate::{Context, Error, compat, confirm};
+use crate::{Context, Error, confirm};
 
 /// How long to wait before an upgrade is tried again that running installs hold up.
 const PAUSE: Duration = Duration::from_secs(2);
@@ -75,7 +75,7 @@ impl InstallOptions {
 
     fn call(&self, content: &[Content]) -> Call<ContentResult, ContentOrder> {
         let content = content.to_vec();
-        let call = Call::to(&INSTALL_CONTENT, &[]).newer();
+        let call = Call::to(&INSTALL_CONTENT, &[]);
         forced(call, self.force).body(&ContentOrder { content })
     }
 
@@ -91,7 +91,7 @@ impl InstallOptions {
             return Ok(Vec::new());
         }
         let chosen = self.choices.names(&catalogs.installed);
-        let mut content = clashes::settle(
+        let content = clashes::settle(
             context,
             &catalogs.installed,
             &missing,
@@ -99,9 +99,7 @@ impl InstallOptions {
             &self.command("install"),
         )
         .await?;
-        let send =
-            async |content: &[Content]| context.client.ask(self.mode.of(self.call(content))).await;
-        let answer = compat::send_content(&mut content, send).await;
+        let answer = context.client.ask(self.mode.of(self.call(&content))).await;
         let answer =
             answer.map_err(|error| clashes::with_offer(error, &self.command("install")))?;
         tell(&answer.told);
@@ -249,7 +247,7 @@ pub async fn upgrade(context: &Context, options: &UpgradeOptions) -> Result<(), 
     if install.source.file.is_none() {
         clashes::avoid_site_names(context, &catalogs, &changed, &mut chosen).await?;
     }
-    let mut content = clashes::settle(
+    let content = clashes::settle(
         context,
         &catalogs.installed,
         &changed,
@@ -257,14 +255,8 @@ pub async fn upgrade(context: &Context, options: &UpgradeOptions) -> Result<(), 
         &install.command("upgrade"),
     )
     .await?;
-    let try_out = async |content: &[Content]| {
-        context
-            .client
-            .ask_with_json(install.call(content).dry_run())
-            .await
-    };
-    let (preview, json) = compat::send_content(&mut content, try_out).await?;
     let call = install.call(&content);
+    let (preview, json) = context.client.ask_with_json(call.clone().dry_run()).await?;
     tell_of_trial(&preview.told);
     tell(&preview.told);
     if !printer.for_programs() {
@@ -305,9 +297,7 @@ async fn between_installs(
     let began = Instant::now();
     loop {
         match send().await {
-            Err(Error::Api(error))
-                if compat::reason(&error) == Some(ProblemReason::InstallRunning) =>
-            {
+            Err(Error::Api(error)) if error.reason() == Some(ProblemReason::InstallRunning) => {
                 let detail = error.to_string();
                 match wait {
                     Some(wait) if began.elapsed() < wait => sleep(PAUSE).await,

@@ -16,7 +16,7 @@ use crate::requests::pages;
 use crate::resource::bulk::Many;
 use crate::resource::consent::Consent;
 use crate::resource::{Machines, Selector, each, search, stored, upload};
-use crate::{Context, Error, compat};
+use crate::{Context, Error};
 
 const HOW_TO_NAME: &str = "run: muster agent upload";
 
@@ -35,7 +35,6 @@ pub enum AgentVerb {
     ///
     /// An agent is `silent` if no node has heard it for 75 s. It is `unknown` if a node may have missed its call: just
     /// after a node has started or failed.
-    #[command(alias = "ls")]
     List(Selector),
     /// Show whether a machine has an agent, whether that lives, and the job that it is in.
     Get(Machines),
@@ -81,7 +80,7 @@ pub async fn run(context: &Context, verb: AgentVerb) -> Result<(), Error> {
             let agent = async |machine: &str| {
                 Ok(context
                     .client
-                    .json(Call::to(&GET_AGENT, &[machine]).newer())
+                    .json(Call::to(&GET_AGENT, &[machine]))
                     .await?)
             };
             each::show(context, &machines, agent, |agent| {
@@ -98,7 +97,7 @@ async fn dismiss(context: &Context, mut targets: AgentTargets) -> Result<(), Err
     for machine in &targets.confirmed(context, "dismiss the agent of").await? {
         context
             .client
-            .send(Call::to(&DISMISS_AGENT, &[machine]).newer())
+            .send(Call::to(&DISMISS_AGENT, &[machine]))
             .await?;
         if let Some(job) = context
             .client
@@ -125,12 +124,7 @@ async fn list(context: &Context, selector: &Selector) -> Result<(), Error> {
     let call = search("machines", Some(&condition))
         .query("fields", AGENT)
         .query("limit", PAGE_MAX.to_string());
-    let found = match pages(context, call, None).await {
-        Err(Error::Api(error)) if compat::lacks_agent_field(&error) => {
-            return Err(ClientError::OlderNode("the node".to_owned()).into());
-        }
-        found => found?,
-    };
+    let found = pages(context, call, None).await?;
     let agents = found.iter().map(|it| it[AGENT].clone());
     context.printer.list(
         agents.filter(|it| !it.is_null()).collect(),
@@ -188,13 +182,9 @@ fn print_invitation(
 async fn invite(context: &Context, machine: &str) -> Result<Invitation, Error> {
     context
         .client
-        .send(Call::to(&GET_AGENT, &[machine]).newer())
+        .send(Call::to(&GET_AGENT, &[machine]))
         .await?;
-    let call = || {
-        Call::to(&INVITE_AGENT, &[machine])
-            .body(&Nothing {})
-            .newer()
-    };
+    let call = || Call::to(&INVITE_AGENT, &[machine]).body(&Nothing {});
     let mut invited = context.client.ask(call()).await;
     // Only now, because to enroll a machine nobody needs a right on artifacts.
     if matches!(invited, Err(ClientError::Problem { status: 409, .. })) && provide(context).await? {

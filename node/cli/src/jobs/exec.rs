@@ -21,7 +21,7 @@ use super::skipped::{self, SkipFlag};
 use super::{counts, get, is_open, machines};
 use crate::duration::{Timeout, duration};
 use crate::resource::{Machines, Mode, until};
-use crate::{Context, Error, compat, confirm};
+use crate::{Context, Error, confirm};
 
 /// After so many looks, a second apart, at a job in which nothing has changed, an agent that has not come is given up.
 const IDLE_LOOKS_MAX: u32 = 30;
@@ -97,9 +97,9 @@ pub async fn run(context: &Context, options: ExecOptions) -> Result<(), Error> {
         timeout_secs: secs.map(|it| u32::try_from(it).unwrap_or(u32::MAX)),
         skip_unavailable: options.skip.skip_unavailable,
     };
-    let call = Call::to(&EXEC_JOB, &[]).body(&order).newer();
+    let call = Call::to(&EXEC_JOB, &[]).body(&order);
     let call = options.mode.of(call);
-    let job = context.client.ask(call).await.map_err(skipped::explain)?;
+    let job = context.client.ask(call).await?;
     warn(&job);
     if options.mode.dry_run {
         return show_plan(context, &job, options.mode, options.skip);
@@ -219,7 +219,7 @@ pub fn exit_code(result: &AttemptResult) -> Option<u8> {
     if result.outcome == AttemptOutcome::Done {
         return Some(0);
     }
-    compat::exit_code(result)
+    result.exit_code
 }
 
 /// All that is kept of what a script has printed.

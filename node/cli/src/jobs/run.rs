@@ -18,7 +18,7 @@ use super::{step_name, steps, wait};
 use crate::duration::duration;
 use crate::resource::consent::{Consent, Review};
 use crate::resource::{Machines, Mode, plan};
-use crate::{Context, Error, compat, confirm, content};
+use crate::{Context, Error, confirm, content};
 
 const YES_HELP: &str = "Do not ask before steps that destroy data or take machines out of service. Without a terminal, only steps that destroy data need this";
 
@@ -75,14 +75,8 @@ pub async fn run(context: &Context, options: RunOptions) -> Result<(), Error> {
     hold_to_plan(&mut order, &planned);
     options
         .consent
-        .ask(&review(&planned, &without_skipped(&order).machines))?;
-    let answer = match context.client.ask(call(&order)).await {
-        Err(error) if compat::lacks_field(&error, "skip") => {
-            context.client.ask(call(&without_skipped(&order))).await
-        }
-        answer => answer,
-    };
-    let mut job = answer.map_err(skipped::explain)?;
+        .ask(&review(&planned, &taking_part(&order)))?;
+    let mut job = context.client.ask(call(&order)).await?;
     let told = BTreeSet::from_iter(planned.skipped.iter().map(|entry| &entry.machine));
     job.skipped.retain(|entry| !told.contains(&entry.machine));
     skipped::tell(&job.skipped);
@@ -102,7 +96,7 @@ pub async fn run(context: &Context, options: RunOptions) -> Result<(), Error> {
 }
 
 fn call(order: &NewJob) -> Call<Job, NewJob> {
-    Call::to(&ORDER_JOB, &[]).body(order).newer()
+    Call::to(&ORDER_JOB, &[]).body(order)
 }
 
 /// The dry run of an order.
@@ -114,7 +108,7 @@ async fn plan(context: &Context, order: &NewJob, mode: Mode) -> Result<Job, Erro
         }
         other => other,
     };
-    answer.map_err(skipped::explain)
+    Ok(answer?)
 }
 
 /// Limits the order to what its dry run has shown. A skipped machine that becomes available must stay out, because
@@ -133,12 +127,11 @@ fn hold_to_plan(order: &mut NewJob, planned: &Job) {
     }
 }
 
-/// The order for only the machines that take part, as nodes up to 0.6.0 need it.
-fn without_skipped(order: &NewJob) -> NewJob {
-    let mut order = order.clone();
-    let skip = BTreeSet::from_iter(std::mem::take(&mut order.skip));
-    order.machines.retain(|key| !skip.contains(key));
-    order
+/// The machines of an order that it does not skip.
+fn taking_part(order: &NewJob) -> Vec<String> {
+    let skip = BTreeSet::from_iter(&order.skip);
+    let keys = order.machines.iter().filter(|key| !skip.contains(key));
+    keys.cloned().collect()
 }
 
 /// Says what may be a mistake in an order, and which machines it skips.
@@ -175,7 +168,7 @@ async fn provide(
     let found = catalog
         .iter()
         .find(|it| it.has(ObjectKind::Task, name) || it.has(ObjectKind::Workflow, name));
-    let is_unknown = compat::reason(&missing) == Some(ProblemReason::UnknownTask);
+    let is_unknown = missing.reason() == Some(ProblemReason::UnknownTask);
     let Some(pack) = found.filter(|_| is_unknown).map(|pack| &pack.name) else {
         return Err(missing.into());
     };

@@ -1,10 +1,9 @@
 //! `--skip-unavailable` of `run` and `exec`: reports the machines that a job goes without.
 
 use clap::Args;
-use muster_client::Error as ClientError;
-use muster_types::jobs::{SKIP_UNAVAILABLE, SkippedMachine};
+use muster_types::jobs::SkippedMachine;
 
-use crate::{Error, compat, confirm};
+use crate::{Error, confirm};
 
 #[derive(Clone, Copy, Debug, Args)]
 pub struct SkipFlag {
@@ -34,12 +33,4 @@ pub fn verdict(flag: SkipFlag, skipped: &[SkippedMachine]) -> Result<(), Error> 
         "skipped as unavailable: {}",
         confirm::some_of(&names)
     )))
-}
-
-/// The error of an order. A node of 0.5.0 refuses the flag as an unknown field.
-pub fn explain(error: ClientError) -> Error {
-    if compat::lacks_field(&error, SKIP_UNAVAILABLE) {
-        return ClientError::OlderNode("--skip-unavailable: the node".to_owned()).into();
-    }
-    error.into()
 }

@@ -28,7 +28,7 @@ pub async fn run(
 }
 
 /// Waits until the job has ended or is paused, and shows it. It is an error unless it is done. The command that has
-/// requested it passes the `skipped` machines, because older nodes do not record them.
+/// requested it passes the `skipped` machines, because only its dry run knows why one was skipped that is available again.
 pub async fn until_over(
     context: &Context,
     id: u64,

@@ -37,9 +37,7 @@ pub async fn run(context: &Context, options: &ImportOptions) -> Result<(), Error
 
     let mut items = Vec::new();
     for leases in requests(&leases) {
-        let call = Call::to(&IMPORT_LEASES, &[])
-            .body(&OldLeases { leases })
-            .newer();
+        let call = Call::to(&IMPORT_LEASES, &[]).body(&OldLeases { leases });
         let answer = context
             .client
             .ask(if options.dry_run {

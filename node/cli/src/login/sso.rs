@@ -17,16 +17,7 @@ pub async fn choose(
     named: Option<&str>,
     last: Option<&str>,
 ) -> Result<SignOnOffer, Error> {
-    let listed = client
-        .ask(Call::to(&LIST_SIGN_ON_OFFERS, &[]))
-        .await
-        .map_err(|error| match error {
-            // A node of 0.2.0 asks for credentials on every path that it does not know.
-            ClientError::Problem { status: 401, .. } => {
-                ClientError::OlderNode("the node".to_owned())
-            }
-            error => error,
-        });
+    let listed = client.ask(Call::to(&LIST_SIGN_ON_OFFERS, &[])).await;
     let offers = listed.map_err(not_a_node)?.items;
     let names: Vec<&str> = offers.iter().map(|it| it.name.as_str()).collect();
     let found = offers

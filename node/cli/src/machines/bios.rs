@@ -69,7 +69,7 @@ fn columns(context: &Context) -> &'static [&'static str] {
 }
 
 async fn read(context: &Context, machine: &str) -> Result<Bios, Error> {
-    let call = Call::to(&GET_BIOS, &[machine]).newer().patience(ASK_WAIT);
+    let call = Call::to(&GET_BIOS, &[machine]).patience(ASK_WAIT);
     Ok(context.client.ask(call).await?)
 }
 

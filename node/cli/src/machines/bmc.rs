@@ -146,7 +146,6 @@ async fn set(context: &Context, options: SetOptions) -> Result<(), Error> {
     let call = |bmc: &NewBmc| {
         Call::to(&SET_BMC, &[&machine])
             .body(bmc)
-            .newer()
             .patience(2 * ASK_WAIT)
     };
     if mode.dry_run {

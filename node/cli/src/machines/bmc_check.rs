@@ -29,11 +29,7 @@ pub async fn run(context: &Context, options: CheckOptions) -> Result<(), Error> 
     let check = async |machine: &str| {
         Ok(context
             .client
-            .ask(
-                Call::to(&CHECK_BMC, &[machine])
-                    .newer()
-                    .patience(CHECK_WAIT),
-            )
+            .ask(Call::to(&CHECK_BMC, &[machine]).patience(CHECK_WAIT))
             .await?)
     };
     let checks: Vec<BmcCheck> = each::read_all(&machines, check)

@@ -18,7 +18,7 @@ pub async fn set(
     // A mistyped name must not cost the password of a BMC.
     context
         .client
-        .ask(Call::to(&GET_OBJECT, &["drivers", driver]).newer())
+        .ask(Call::to(&GET_OBJECT, &["drivers", driver]))
         .await?;
     let bmc = json!({"driver": driver, "address": id, "user": null, "password": null, "protocol": null,
         "certificate": null, "ssh": null, "virtual_media": null});

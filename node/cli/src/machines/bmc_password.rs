@@ -23,7 +23,7 @@ pub async fn rotate(context: &Context, targets: &PowerTargets) -> Result<(), Err
 }
 
 pub async fn show(context: &Context, machine: &str, all: bool) -> Result<(), Error> {
-    let call = Call::to(&GET_BMC_PASSWORD, &[machine]).newer();
+    let call = Call::to(&GET_BMC_PASSWORD, &[machine]);
     let (found, json) = context.client.ask_with_json(call).await?;
     if all {
         return context

@@ -73,7 +73,7 @@ async fn accepted_key(context: &Context, options: &SshOptions) -> Result<String,
         ssh_port: options.port.map(u64::from),
     };
     let call = Call::to(&GET_CONSOLE_HOST_KEY, &[&options.machine]).with(&query);
-    let offered = context.client.ask(call.newer().patience(ASK_WAIT)).await?;
+    let offered = context.client.ask(call.patience(ASK_WAIT)).await?;
     let key = offered.host_key.ok_or_else(|| {
         Error::Failed("the BMC does not answer SSH; enable it, or give --port".to_owned())
     })?;

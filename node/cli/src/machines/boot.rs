@@ -53,10 +53,7 @@ pub async fn provide(
     else {
         return check_is_no_family(&catalog, bootenv).map(|()| None);
     };
-    let content = match content::ensure_in(context, name, mode).await {
-        Err(Error::Api(ClientError::OlderNode(_))) => return Ok(None),
-        done => done?,
-    };
+    let content = content::ensure_in(context, name, mode).await?;
     let mut bootenvs = content.iter().flat_map(|it| &it.bootenvs);
     let found = bootenvs
         .find(|it| mode.dry_run && it.name == bootenv)
@@ -137,8 +134,7 @@ impl Foreseen {
 /// `muster boot explain`. People get the summary first, and the whole output is still YAML.
 pub async fn explain(context: &Context, machine: String) -> Result<(), Error> {
     let query = BootQuery {
-        // Nodes of older versions read only `mac`.
-        mac: machine.parse().ok(),
+        mac: None,
         machine: Some(machine),
     };
     let mut plan = context

@@ -99,10 +99,7 @@ pub async fn run(context: &Context, options: ClaimOptions) -> Result<(), Error> 
         ttl_secs: options.ttl.map(|ttl| ttl.as_secs()),
         ..options.inputs.read(context).await?
     };
-    let order = forced(
-        Call::to(&CLAIM_MACHINES, &[]).body(&new).newer(),
-        options.force,
-    );
+    let order = forced(Call::to(&CLAIM_MACHINES, &[]).body(&new), options.force);
     if mode.dry_run || !options.wait {
         let answer = context.client.json(mode.of(order)).await?;
         warn(&answer, options.power && !mode.dry_run)?;
@@ -159,7 +156,7 @@ pub async fn until_ready(
         pool: Some(pool.to_owned()),
     };
     until(goes_on, async || {
-        let call = Call::to(&LIST_CLAIMS, &[]).with(&query).newer();
+        let call = Call::to(&LIST_CLAIMS, &[]).with(&query);
         let Some(answer) = items(context.client.json(call).await?).pop() else {
             return Err(Error::Failed(
                 "somebody has released the machines".to_owned(),

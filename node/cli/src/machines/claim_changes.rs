@@ -57,7 +57,7 @@ pub async fn extend(context: &Context, options: ExtendOptions) -> Result<(), Err
         never: options.never,
         claim: None,
     };
-    let call = Call::to(&EXTEND_CLAIM, &[]).body(&extension).newer();
+    let call = Call::to(&EXTEND_CLAIM, &[]).body(&extension);
     let (extended, answer) = context.client.ask_with_json(options.mode.of(call)).await?;
     warn(&extended.warnings);
     pools::print(context, answer, options.mode)
@@ -69,7 +69,7 @@ pub async fn transfer(context: &Context, options: TransferOptions) -> Result<(),
         user: options.to,
         ssh_keys: super::os_inputs::keys_in(&options.ssh_key_files)?,
     };
-    let call = Call::to(&TRANSFER_CLAIMS, &[]).body(&transfer).newer();
+    let call = Call::to(&TRANSFER_CLAIMS, &[]).body(&transfer);
     let effect = format!(
         "this will give the claims of {} to {}",
         transfer.holder, transfer.user

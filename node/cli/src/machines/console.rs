@@ -64,7 +64,7 @@ impl ConsoleClient<'_> {
             take_over,
         };
         let call = Call::to(&WRITE_CONSOLE, &[&self.key]).body(&input);
-        self.context.client.send(call.newer().once()).await?;
+        self.context.client.send(call.once()).await?;
         Ok(())
     }
 }
@@ -84,7 +84,7 @@ async fn read(
     machine: &str,
     query: ConsoleQuery,
 ) -> Result<SerialConsole, Error> {
-    let call = Call::to(&GET_CONSOLE, &[machine]).with(&query).newer();
+    let call = Call::to(&GET_CONSOLE, &[machine]).with(&query);
     Ok(context.client.ask(call).await?)
 }
 
@@ -189,8 +189,6 @@ pub async fn report(context: &Context, machine: &str) -> Result<serde_json::Valu
             console.screen_text()
         );
     }
-    let report = context
-        .client
-        .json(Call::to(&GET_REPORT, &[machine]).newer());
+    let report = context.client.json(Call::to(&GET_REPORT, &[machine]));
     Ok(report.await?)
 }

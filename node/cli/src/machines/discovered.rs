@@ -101,7 +101,6 @@ pub async fn run(context: &Context, verb: DiscoveryVerb) -> Result<(), Error> {
             let call = |key: &str| {
                 Call::to(&IGNORE_DISCOVERED, &[key])
                     .body(&Nothing {})
-                    .newer()
                     .cast()
             };
             machines
@@ -109,7 +108,7 @@ pub async fn run(context: &Context, verb: DiscoveryVerb) -> Result<(), Error> {
                 .await
         }
         DiscoveryVerb::Forget(machines) => {
-            let call = |key: &str| Call::to(&FORGET_DISCOVERED, &[key]).newer().cast();
+            let call = |key: &str| Call::to(&FORGET_DISCOVERED, &[key]).cast();
             machines.write(context, call, "is forgotten").await
         }
         DiscoveryVerb::Marks => marks::count(context).await,
@@ -130,11 +129,7 @@ async fn accept(
             "--name and --same-as are for one machine; give only one".to_owned(),
         ));
     }
-    let call = |key: &str| {
-        Call::to(&ACCEPT_DISCOVERED, &[key])
-            .body(acceptance)
-            .newer()
-    };
+    let call = |key: &str| Call::to(&ACCEPT_DISCOVERED, &[key]).body(acceptance);
     if let [key] = machines.keys.as_slice()
         && !machines.mode.dry_run
         && !context.printer.for_programs()
@@ -153,7 +148,7 @@ async fn accept(
 }
 
 async fn list(context: &Context) -> Result<(), Error> {
-    let items = pages(context, Call::to(&LIST_DISCOVERED, &[]).newer(), None).await?;
+    let items = pages(context, Call::to(&LIST_DISCOVERED, &[]), None).await?;
     if !context.printer.is_table() {
         return context.printer.list(
             items,
@@ -203,13 +198,13 @@ pub fn size(hardware: &Hardware) -> String {
 async fn inventory(context: &Context, machine: &str) -> Result<Value, Error> {
     let json = match context
         .client
-        .json(Call::to(&GET_HARDWARE, &[machine]).newer())
+        .json(Call::to(&GET_HARDWARE, &[machine]))
         .await
     {
         Err(error @ ClientError::Problem { status: 404, .. }) => {
             let found = context
                 .client
-                .ask(Call::to(&GET_DISCOVERED, &[machine]).newer())
+                .ask(Call::to(&GET_DISCOVERED, &[machine]))
                 .await
                 .map_err(|_| error)?;
             to_json(&Inventory {

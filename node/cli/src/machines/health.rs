@@ -82,7 +82,7 @@ impl BmcSelection {
         }
         let goes_on = names.len() > 1 && !self.cached;
         let answers = futures::stream::iter(names).map(|name| {
-            let call = call(&name).newer().patience(WAIT);
+            let call = call(&name).patience(WAIT);
             async move {
                 match context.client.json(call).await {
                     // A machine that was deleted meanwhile must not hide the others.
@@ -173,7 +173,6 @@ pub async fn locate(context: &Context, options: LocateOptions) -> Result<(), Err
     let call = |machine: &str| {
         Call::to(&LOCATE_MACHINE, &[machine])
             .body(&LocatorChange { lit: !off })
-            .newer()
             .patience(WAIT)
     };
     let Some(machine) = machines.only() else {

@@ -67,7 +67,6 @@ pub async fn run(context: &Context, options: ImportOptions) -> Result<(), Error>
     };
     let call = Call::to(&IMPORT_MACHINES, &[])
         .body(&import)
-        .newer()
         .patience(IMPORT_WAIT);
     let (imported, json) = context
         .client

@@ -23,7 +23,7 @@ use crate::resource::Machines;
 use crate::resource::bulk::Many;
 use crate::resource::consent::Consent;
 use crate::resource::outcomes::Outcomes;
-use crate::{Context, Error, compat, media, progress};
+use crate::{Context, Error, media, progress};
 use follow::FollowedInstall;
 
 /// What `install` takes.
@@ -86,31 +86,17 @@ pub async fn run(context: &Context, mut options: InstallOptions) -> Result<(), E
         return options.foresee(context, &foreseen).await;
     }
     media::before_install(context, &options.bootenv, mode).await?;
-    let result = match options.machines.only() {
+    match options.machines.only() {
         Some(machine) => options.install_one(context, machine).await,
         None => options.install_many(context).await,
-    };
-    result.map_err(|error| match error {
-        Error::Api(error) if compat::lacks_field(&error, "macs") => {
-            ClientError::OlderNode("--mac: the node".to_owned()).into()
-        }
-        Error::Api(error)
-            if ["ssh_keys", "user_data"]
-                .iter()
-                .any(|field| compat::lacks_field(&error, field)) =>
-        {
-            ClientError::OlderNode("--ssh-key-file and --user-data-file: the node".to_owned())
-                .into()
-        }
-        error => error,
-    })
+    }
 }
 
 /// Whether a failed read of a machine might have shown an OS on another try.
 fn may_hide_os(error: &Error) -> bool {
     match error {
-        Error::Api(ClientError::Problem { status, .. }) => !matches!(status, 400 | 403 | 404 | 422),
-        Error::Api(ClientError::OlderNode(_)) | Error::NotFound(_) => false,
+        Error::Api(ClientError::Problem { status, .. }) => !matches!(status, 403 | 404),
+        Error::NotFound(_) => false,
         _ => true,
     }
 }
@@ -166,13 +152,8 @@ impl InstallOptions {
     }
 
     /// Asks if the install erases an OS, or cuts the power of a running machine.
-    async fn ask(&self, context: &Context, machine: &str, known: &Overview) -> Result<(), Error> {
-        // Nodes of 0.6.0 know nothing of disks, and send no plan.
-        let os = known.installed_os().filter(|_| known.disk.is_none());
-        let mut effects: Vec<String> = os
-            .map(|os| format!("loses its OS: {machine} ({os})"))
-            .into_iter()
-            .collect();
+    async fn ask(&self, context: &Context, machine: &str) -> Result<(), Error> {
+        let mut effects = Vec::new();
         if self.power && self.consent.asks() {
             effects.extend(power::effect_of_cut(context, machine).await?);
         }
@@ -231,7 +212,7 @@ impl InstallOptions {
         if self.wait {
             return self.install_one_and_wait(context, machine, &known).await;
         }
-        self.ask(context, machine, &known).await?;
+        self.ask(context, machine).await?;
         self.consent
             .mode
             .write(context, self.request(machine), &self.requested(machine))
@@ -261,7 +242,7 @@ impl InstallOptions {
             self.warn_of_unused_inputs(&[machine.to_owned()]);
             install.clone()
         } else {
-            self.ask(context, machine, known).await?;
+            self.ask(context, machine).await?;
             let install = context.client.ask(self.request(machine)).await?;
             warn(&install.warnings);
             context.printer.done(&self.requested(machine))?;

@@ -12,7 +12,7 @@ const HEADER: [&str; 5] = ["NAME", "TYPE", "MAC", "MEMBERS", "ADDRESSES"];
 
 pub async fn run(context: &Context, machines: &Machines) -> Result<(), Error> {
     let ask = async |machine: &str| {
-        let call = Call::to(&GET_MACHINE_INTERFACES, &[machine]).newer();
+        let call = Call::to(&GET_MACHINE_INTERFACES, &[machine]);
         Ok(context.client.json(call).await?)
     };
     each::show(context, machines, ask, |answer| {

@@ -1,7 +1,6 @@
 //! `muster machines known-hosts`.
 
 use clap::Args;
-use muster_client::Error as ClientError;
 use muster_input::options::is_host_name;
 use muster_types::fields::{ADDRESSES6, HOST_KEYS};
 use serde::{Deserialize, Serialize};
@@ -86,24 +85,7 @@ pub async fn run(context: &Context, options: KnownHostsOptions) -> Result<(), Er
 }
 
 async fn find(context: &Context, condition: Option<&str>) -> Result<Vec<KnownHost>, Error> {
-    let fields = |fields: String| search("machines", condition).query("fields", fields);
-    match pages(
-        context,
-        fields(format!("name,address,{ADDRESSES6},{HOST_KEYS}")),
-        None,
-    )
-    .await
-    {
-        Err(Error::Api(ClientError::Problem {
-            status: 400 | 422, ..
-        })) => {
-            // Either the condition is wrong, which this tells, or the node does not know the field.
-            context
-                .client
-                .json(fields("name".to_owned()).query("limit", "1"))
-                .await?;
-            Err(ClientError::OlderNode("known-hosts: the node".to_owned()).into())
-        }
-        found => read(&found?.into()),
-    }
+    let fields = format!("name,address,{ADDRESSES6},{HOST_KEYS}");
+    let call = search("machines", condition).query("fields", fields);
+    read(&pages(context, call, None).await?.into())
 }

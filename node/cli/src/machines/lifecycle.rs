@@ -90,7 +90,7 @@ pub async fn retire(
 pub async fn deleted(context: &Context) -> Result<(), Error> {
     let page = context
         .client
-        .json(Call::to(&LIST_DELETED_SECRETS, &[]).newer())
+        .json(Call::to(&LIST_DELETED_SECRETS, &[]))
         .await?;
     context.printer.list(
         items(page),
@@ -109,7 +109,7 @@ pub async fn purge_secrets(
     consent.require(effect)?;
     let mode = consent.mode;
     let call = Call::to(&PURGE_DELETED_SECRETS, &[]).body(&SecretPurge { machines: deleted });
-    let page = context.client.json(mode.of(call.newer())).await?;
+    let page = context.client.json(mode.of(call)).await?;
     context.printer.list(items(page), &["machine", "secrets"])?;
     mode.remind();
     Ok(())

@@ -65,7 +65,7 @@ pub async fn offer(context: &Context, options: OfferOptions) -> Result<(), Error
         return Ok(());
     }
     let offer = Offer { pool, machines };
-    let call = Call::to(&OFFER_MACHINES, &[]).body(&offer).newer();
+    let call = Call::to(&OFFER_MACHINES, &[]).body(&offer);
     let effect = format!(
         "whoever may claim from pool {} can then read and erase the disks of {}",
         offer.pool,
@@ -125,7 +125,7 @@ async fn without_set_aside(
         holder: None,
         pool: Some(pool.to_owned()),
     };
-    let call = Call::to(&LIST_POOLED, &[]).with(&query).newer();
+    let call = Call::to(&LIST_POOLED, &[]).with(&query);
     for pooled in context.client.ask(call).await?.page.items {
         let name = pooled.machine;
         if pooled.set_aside == Some(true) && machines.contains(&name) {
@@ -167,7 +167,7 @@ pub async fn withdraw(context: &Context, mut targets: Targets) -> Result<(), Err
     targets.many("withdraw").ask(&mut machines, Vec::new())?;
     let mode = targets.consent.mode;
     let call = Call::to(&WITHDRAW_MACHINES, &[]).body(&Withdrawal { machines });
-    let answer = context.client.json(mode.of(call.newer())).await?;
+    let answer = context.client.json(mode.of(call)).await?;
     print(context, answer, mode)
 }
 
@@ -175,7 +175,7 @@ pub async fn claims(context: &Context, options: ClaimsOptions) -> Result<(), Err
     let ClaimsOptions { pool, holder } = options;
     let query = ClaimsQuery { holder, pool };
     let call = Call::to(&LIST_POOLED, &[]).with(&query);
-    let answer = context.client.json(call.newer()).await?;
+    let answer = context.client.json(call).await?;
     let is_empty = answer["items"].as_array().is_some_and(Vec::is_empty);
     if let Some(pool) = query.pool.filter(|_| is_empty) {
         // Its name may be misspelled. A user who may not read pools is not told.
@@ -190,7 +190,7 @@ pub async fn claims(context: &Context, options: ClaimsOptions) -> Result<(), Err
 }
 
 pub async fn usage(context: &Context) -> Result<(), Error> {
-    let call = Call::to(&LIST_POOL_USAGE, &[]).newer();
+    let call = Call::to(&LIST_POOL_USAGE, &[]);
     let answer = context.client.json(call).await?;
     let columns = ["pool", "free", "busy", "held", "releasing", "failed"];
     context.printer.list(items(answer), &columns)

@@ -145,7 +145,7 @@ impl PowerTargets {
             let requested = format!("{machine}: the power action is requested");
             let result = request_one(
                 context,
-                for_one(machine).newer(),
+                for_one(machine),
                 &self.pace,
                 consent.mode,
                 &requested,
@@ -179,11 +179,8 @@ impl PowerTargets {
     }
 
     async fn switch(&self, context: &Context, action: PowerAction) -> Result<(), Error> {
-        let for_one = |machine: &str| {
-            Call::to(&ORDER_POWER, &[machine])
-                .body(&NewPowerOrder { action })
-                .newer()
-        };
+        let for_one =
+            |machine: &str| Call::to(&ORDER_POWER, &[machine]).body(&NewPowerOrder { action });
         let for_all = |at_once, batch| {
             (
                 Call::to(&BULK_POWER_MACHINES, &[]),
@@ -285,9 +282,7 @@ pub async fn effect_of_cut(context: &Context, machine: &str) -> Result<Option<St
 }
 
 pub async fn ask(context: &Context, machine: &str, fresh: bool) -> Result<Power, ClientError> {
-    let call = Call::to(&GET_POWER, &[machine])
-        .with(&PowerQuery { fresh })
-        .newer();
+    let call = Call::to(&GET_POWER, &[machine]).with(&PowerQuery { fresh });
     context
         .client
         .ask(if fresh { call.patience(ASK_WAIT) } else { call })
@@ -445,12 +440,12 @@ fn row(power: &Power) -> Vec<String> {
 }
 
 async fn cancel(context: &Context, machines: Machines, flash_ended: bool) -> Result<(), Error> {
-    let call = |machine: &str| Call::to(&CANCEL_POWER, &[machine]).newer();
+    let call = |machine: &str| Call::to(&CANCEL_POWER, &[machine]);
     if flash_ended {
         for machine in &machines.keys {
             context
                 .client
-                .send(Call::to(&CONFIRM_FLASH_ENDED, &[machine]).newer())
+                .send(Call::to(&CONFIRM_FLASH_ENDED, &[machine]))
                 .await?;
             context
                 .printer

@@ -91,7 +91,7 @@ pub async fn run(context: &Context, command: RaidCommand) -> Result<(), Error> {
 }
 
 async fn read(context: &Context, machine: &str) -> Result<Raid, Error> {
-    let call = Call::to(&GET_RAID, &[machine]).newer().patience(ASK_WAIT);
+    let call = Call::to(&GET_RAID, &[machine]).patience(ASK_WAIT);
     Ok(context.client.ask(call).await?)
 }
 

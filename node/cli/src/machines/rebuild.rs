@@ -61,12 +61,8 @@ pub async fn run(context: &Context, options: RebuildOptions) -> Result<(), Error
         replace: options.replace,
         power: options.power,
     };
-    let call = |rebuild: &Rebuild| {
-        forced(
-            Call::to(&REBUILD_CLAIM, &[]).body(rebuild).newer(),
-            options.force,
-        )
-    };
+    let call =
+        |rebuild: &Rebuild| forced(Call::to(&REBUILD_CLAIM, &[]).body(rebuild), options.force);
     let review = |claim: &Claim| Review {
         plan: claim.plan.clone(),
         warnings: claim.warnings.clone(),

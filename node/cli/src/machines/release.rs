@@ -45,7 +45,7 @@ pub async fn run(context: &Context, options: ReleaseOptions) -> Result<(), Error
         holder: options.holder,
         claim: None,
     };
-    let call = Call::to(&RELEASE_MACHINES, &[]).body(&release).newer();
+    let call = Call::to(&RELEASE_MACHINES, &[]).body(&release);
     if is_selected && !options.consent.asks() {
         options.consent.require(effect(&release.machines))?;
     }
@@ -147,7 +147,7 @@ async fn until_ended(
     let uuids = BTreeSet::from_iter(released.iter().map(|it| it.uuid.as_str()));
     let query = ClaimsQuery { holder, pool: None };
     until(GOES_ON, async || {
-        let call = Call::to(&LIST_POOLED, &[]).with(&query).newer();
+        let call = Call::to(&LIST_POOLED, &[]).with(&query);
         let mut machines = context.client.ask(call).await?.page.items;
         machines.retain(|it| uuids.contains(it.uuid.as_str()));
         let has_ended = machines.iter().all(|it| it.phase != PoolState::Releasing);

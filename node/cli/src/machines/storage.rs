@@ -12,7 +12,7 @@ const HEADER: [&str; 7] = ["NAME", "TYPE", "SIZE", "FS", "MOUNT", "INSTALL", "DI
 
 pub async fn run(context: &Context, machines: &Machines) -> Result<(), Error> {
     let ask = async |machine: &str| {
-        let call = Call::to(&GET_MACHINE_STORAGE, &[machine]).newer();
+        let call = Call::to(&GET_MACHINE_STORAGE, &[machine]);
         Ok(context.client.json(call).await?)
     };
     each::show(context, machines, ask, |answer| {

@@ -35,7 +35,7 @@ pub async fn print(context: &Context, machines: &Machines) -> Result<(), Error> 
 }
 
 pub async fn print_boots(context: &Context) -> Result<(), Error> {
-    let mut boots = pages(context, Call::to(&LIST_BOOTS, &[]).newer(), None).await?;
+    let mut boots = pages(context, Call::to(&LIST_BOOTS, &[]), None).await?;
     let is_table = context.printer.is_table();
     for json in boots.iter_mut().filter(|_| !context.printer.for_programs()) {
         let mut boot: Boot = read(json)?;

@@ -55,10 +55,6 @@ fn result(item: &AppliedObject) -> String {
             format!("skipped: {}", item.reason.as_deref().unwrap_or("-"))
         }
         Became::Kept => format!("kept: {}", item.reason.as_deref().unwrap_or("-")),
-        // A node of 0.2.0 says only whether the object is new.
-        Became::Other(word) if word.is_empty() => {
-            if item.created { "created" } else { "written" }.to_owned()
-        }
         result => result.to_string(),
     }
 }

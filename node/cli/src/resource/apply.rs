@@ -5,9 +5,8 @@ use std::time::Duration;
 
 use clap::Args;
 use muster_client::{Call, Error as ClientError};
-use muster_model::{BIOS_PARAM, HIDDEN, SetName};
+use muster_model::SetName;
 use muster_types::apply::{APPLY, APPLY_SET, Applied, AppliedObject, Became, Bundle, Pruning};
-use muster_types::fields::PARTIAL;
 use muster_types::headers::{EXPORT_HEADER, FILES_HEADER, Files, ORIGINS_HEADER};
 use muster_types::limits::{BUNDLE_OBJECTS_MAX, DELETIONS_DEFAULT};
 use muster_types::objects::GET_OBJECT;
@@ -20,7 +19,7 @@ use super::{applied, diff, export, secrets};
 use crate::files::{self, FileArgument, Written};
 use crate::requests::{Sent, forced, items, read, show, singular, tell_of_trial};
 use crate::resource::consent::Consent;
-use crate::{Context, Error, compat, confirm};
+use crate::{Context, Error, confirm};
 
 /// How long a node may take for an apply that may write or delete more than a few objects.
 const LARGE_WAIT: Duration = Duration::from_secs(30 * 60);
@@ -230,17 +229,11 @@ impl ApplyOptions {
             (false, true) => 0,
             (false, false) => DELETIONS_DEFAULT,
         };
-        self.check_passwords_stay(context, written).await?;
         let said = self.ask_first(context, written).await?;
         let (answer, json) = loop {
             match self.ask(context, allowed, written).await {
                 Err(ClientError::Problem { code, body, .. }) if code == "too_many_deletions" => {
                     allowed = confirm_deletions(&read(&body)?)?;
-                }
-                Err(error) if compat::lacks_partial(&error) => {
-                    return Err(too_old_to_keep(&format!(
-                        "`{HIDDEN}` inside a text or a URL, or `{PARTIAL}`"
-                    )));
                 }
                 answer => break answer.map_err(|error| written.explain(None, error))?,
             }
@@ -275,34 +268,6 @@ impl ApplyOptions {
         }
     }
 
-    /// A node of 0.6.0 would store the placeholder of a BIOS password, or that in a proxy without a scheme, as
-    /// its dry run shows.
-    async fn check_passwords_stay(
-        &self,
-        context: &Context,
-        written: &Written,
-    ) -> Result<(), Error> {
-        let has_placeholder = |object: &Value| {
-            let text = object.to_string().to_ascii_lowercase();
-            muster_input::secrets::has_hidden_part("", object)
-                && (text.contains(BIOS_PARAM) || text.contains("proxy"))
-        };
-        if self.mode.dry_run || !written.objects.iter().any(has_placeholder) {
-            return Ok(());
-        }
-        let preview = impact::preview(context, self.call(0, written).dry_run()).await?;
-        let items = preview.into_iter().flat_map(|answer| answer.items);
-        if items
-            .filter_map(|item| item.sides?.after)
-            .any(|after| has_placeholder(&after.0))
-        {
-            return Err(too_old_to_keep(&format!(
-                "`{HIDDEN}` in `{BIOS_PARAM}` or in a proxy"
-            )));
-        }
-        Ok(())
-    }
-
     /// On a terminal, says whom the apply would hurt and what it would remove of other files, and asks. Scripts get
     /// the same warnings with the answer, and do not wait for a dry run.
     async fn ask_first(&self, context: &Context, written: &Written) -> Result<Said, Error> {
@@ -329,7 +294,7 @@ impl ApplyOptions {
         let objects = written.objects.len();
         let set = self.site.set.clone().unwrap_or_default();
         let call = match self.site.prune || !set.is_default() {
-            true => Call::to(&APPLY_SET, &[&set.to_string()]).newer(),
+            true => Call::to(&APPLY_SET, &[&set.to_string()]),
             false => Call::to(&APPLY, &[]).cast(),
         };
         let call = call.with(&Pruning {
@@ -352,28 +317,9 @@ impl ApplyOptions {
         let call = call
             .header(FILES_HEADER, Files::header(&written.file_names()))
             .header(ORIGINS_HEADER, Files::header(&written.origins()))
-            .body(&Bundle(written.objects.iter().map(guarded).collect()));
+            .body(&Bundle(written.objects.clone()));
         self.mode.of(forced(call, self.site.file.force))
     }
-}
-
-fn too_old_to_keep(what: &str) -> Error {
-    Error::Failed(format!(
-        "the files have {what}, and this node is too old to keep the stored values; nothing was done. Upgrade all nodes first"
-    ))
-}
-
-/// An object as it is sent. One with a hidden credential gets a field that nodes up to 0.5.0 refuse, because they would
-/// store the placeholder.
-fn guarded(object: &Value) -> Value {
-    let mut object = object.clone();
-    let kind = object["kind"].as_str().and_then(|kind| kind.parse().ok());
-    if let Some((kind, fields)) = kind.zip(object.as_object_mut())
-        && muster_input::secrets::has_hidden(kind, fields)
-    {
-        fields.entry(PARTIAL).or_insert(false.into());
-    }
-    object
 }
 
 /// Asks about the deletions that a node has refused. Returns how many are allowed now.

@@ -71,7 +71,7 @@ impl<'a> Many<'a> {
             ..Default::default()
         };
         let mut body = Bulk { select, change };
-        let call = self.consent.mode.of(call.newer().patience(PIECE_WAIT));
+        let call = self.consent.mode.of(call.patience(PIECE_WAIT));
         let mut foreseen = Vec::new();
         if self.consent.asks() && impact::can_hurt(self.resource) {
             foreseen = foresee(context, &call, &mut body, &keys).await?;

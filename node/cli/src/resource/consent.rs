@@ -1,7 +1,7 @@
 //! Dry run, show the plan, ask: what a command does before a write that can do harm.
 
 use clap::Args;
-use muster_client::{Call, Error as ClientError};
+use muster_client::Call;
 use muster_types::lifecycle::PlannedMachine;
 use serde::de::DeserializeOwned;
 
@@ -75,7 +75,7 @@ impl Consent {
     }
 
     /// On a terminal: makes the dry run, and asks about what it shows. Returns the answer that the person has seen.
-    pub async fn review<A: DeserializeOwned + Default, B, Q>(
+    pub async fn review<A: DeserializeOwned, B, Q>(
         self,
         context: &Context,
         dry_run: Call<A, B, Q>,
@@ -84,12 +84,7 @@ impl Consent {
         if !self.asks() {
             return Ok(None);
         }
-        let answer = match context.client.ask(dry_run).await {
-            Err(ClientError::OlderNode(_)) => {
-                return self.ask(&describe(&A::default())).map(|()| None);
-            }
-            answer => answer?,
-        };
+        let answer = context.client.ask(dry_run).await?;
         self.ask(&describe(&answer))?;
         Ok(Some(answer))
     }

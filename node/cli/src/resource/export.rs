@@ -11,16 +11,15 @@ use muster_input::{PASSWORD_HASH, secrets};
 use muster_model::{Command, DISKLESS_HOST_KEY, HIDDEN, LOCAL, ObjectKind, Role, User};
 use muster_types::access::WHOAMI;
 use muster_types::fields::{
-    ADDED, BOOTENV_BY_JOB, CLAIM, CONFIGURED_BOOTENV, INSTALL, LOCKED, MAINTENANCE, OWNED_BY,
-    PARTIAL, RETIRED,
+    ADDED, CLAIM, CONFIGURED_BOOTENV, INSTALL, LOCKED, MAINTENANCE, OWNED_BY, PARTIAL, RETIRED,
 };
 use serde_json::{Map, Value, json};
 
 use super::omissions::Omissions;
 use super::search;
 use crate::files::EXPORT_COMMENT;
-use crate::requests::{list_of, pages};
-use crate::{Context, Error, compat};
+use crate::requests::{if_allowed, list_of, pages};
+use crate::{Context, Error};
 
 /// The first line of each file. Only files that begin with it are replaced or removed.
 const MARK: &str = "# Written by `muster export`. The next export replaces this file.";
@@ -45,10 +44,10 @@ impl Export {
     /// Reads all that the user may read.
     async fn read(context: &Context) -> Result<Self, Error> {
         let mut export = Self::default();
-        export.omissions.is_limited = is_limited(context).await?;
+        let account = context.client.ask(Call::to(&WHOAMI, &[])).await?;
+        export.omissions.is_limited = !account.administrator;
         for kind in ObjectKind::ALL {
             match pages(context, list_of(kind), None).await {
-                Err(Error::Api(error)) if compat::lacks_kind(&error) => {}
                 Err(Error::Api(ClientError::Problem { status: 403, .. })) => {
                     export.omissions.unread.push(kind.plural());
                 }
@@ -99,15 +98,7 @@ async fn without_host_keys(
     mut machines: Vec<Value>,
 ) -> Result<Vec<Value>, Error> {
     let declared = search("params", None).query("fields", format!("name,{OWNED_BY}"));
-    let declared = match pages(context, declared, None).await {
-        Err(Error::Api(
-            ClientError::OlderNode(_)
-            | ClientError::Problem {
-                status: 400..=422, ..
-            },
-        )) => Vec::new(),
-        declared => declared?,
-    };
+    let declared = if_allowed(pages(context, declared, None).await)?.unwrap_or_default();
     // The param of the pack has a prefix if the site has one with its name.
     let of_packs = declared.iter().filter(|param| param[OWNED_BY].is_string());
     let names = of_packs.filter_map(|param| param["name"].as_str());
@@ -130,8 +121,7 @@ async fn without_secret_user_data(
     if !machines.iter().any(is_secret) {
         return Ok(machines);
     }
-    let declaration =
-        crate::requests::if_allowed(super::stored::find(context, &["params", NAME]).await)?;
+    let declaration = if_allowed(super::stored::find(context, &["params", NAME]).await)?;
     if declaration
         .flatten()
         .is_none_or(|declared| declared["secure"] != true)
@@ -155,15 +145,6 @@ fn file(kind: ObjectKind, number: usize, objects: &[Map<String, Value>]) -> (Str
         .iter()
         .map(|object| format!("---\n{}", document(kind, object)));
     (name, note.into_iter().chain(documents).collect())
-}
-
-/// Whether the roles of the user may hide something. Nodes of 0.2.0 have no roles.
-async fn is_limited(context: &Context) -> Result<bool, Error> {
-    match context.client.ask(Call::to(&WHOAMI, &[]).newer()).await {
-        Ok(account) => Ok(!account.administrator),
-        Err(error) if compat::lacks_kind(&error) => Ok(false),
-        Err(error) => Err(error.into()),
-    }
 }
 
 /// Whether the user may read only some fields of an object. Then some are missing that every whole object has.
@@ -214,8 +195,8 @@ pub async fn export(context: &Context, dir: Option<&Path>) -> Result<(), Error> 
     ))
 }
 
-/// The machines that are in maintenance or retired. They are only counted, so the export goes on if the node does not know
-/// these fields, or the user may not read them.
+/// The machines that are in maintenance or retired. They are only counted, so the export goes on if the user may not
+/// read these fields.
 async fn out_of_service(context: &Context) -> Vec<Value> {
     let call = search("machines", Some(&format!("{MAINTENANCE} or {RETIRED}")));
     let call = call.query("fields", format!("name,{MAINTENANCE},{RETIRED}"));
@@ -242,37 +223,16 @@ async fn without_bootenvs_of_jobs(
 }
 
 /// The bootenvs other than `local`, by the name of the machine. Asked this way round, it is also right for a job that has
-/// ended since the machines were read. None if the node is of 0.5.0 or older, or the user may not search by bootenv.
+/// ended since the machines were read. None if the user may not search by bootenv.
 async fn configured_bootenvs(context: &Context) -> Result<Option<BTreeMap<String, Value>>, Error> {
-    let questions = [
-        (CONFIGURED_BOOTENV, format!("{CONFIGURED_BOOTENV}!={LOCAL}")),
-        // For nodes of 0.6.0 and 0.7.0.
-        (
-            "bootenv",
-            format!("bootenv!={LOCAL} and not {BOOTENV_BY_JOB}"),
-        ),
-    ];
-    for (field, condition) in questions {
-        let call = search("machines", Some(&condition)).query("fields", format!("name,{field}"));
-        let found = match pages(context, call, None).await {
-            Err(Error::Api(
-                ClientError::OlderNode(_)
-                | ClientError::Problem {
-                    status: 400 | 403 | 422,
-                    ..
-                },
-            )) => continue,
-            found => found?,
-        };
-        let by_name = found.iter().filter_map(|machine| {
-            Some((
-                machine["name"].as_str()?.to_owned(),
-                machine.get(field)?.clone(),
-            ))
-        });
-        return Ok(Some(by_name.collect()));
-    }
-    Ok(None)
+    let call = search("machines", Some(&format!("{CONFIGURED_BOOTENV}!={LOCAL}")))
+        .query("fields", format!("name,{CONFIGURED_BOOTENV}"));
+    let entry = |machine: &Value| {
+        let name = machine["name"].as_str()?.to_owned();
+        Some((name, machine.get(CONFIGURED_BOOTENV)?.clone()))
+    };
+    let found = if_allowed(pages(context, call, None).await)?;
+    Ok(found.map(|machines| machines.iter().filter_map(entry).collect()))
 }
 
 /// Other objects come with content, with every cluster, or when a person signs on.
@@ -299,7 +259,7 @@ pub fn writable(object: Value) -> Map<String, Value> {
 /// An object without credentials and empty fields, and without what holds only in this cluster or at this moment.
 fn portable(kind: ObjectKind, blank: &Map<String, Value>, object: Value) -> Map<String, Value> {
     let is_being_installed = matches!(object[INSTALL]["phase"].as_str(), Some("armed" | "open"));
-    // This makes another cluster ask for the password. Only clusters with roles have robots.
+    // This makes another cluster ask for the password.
     let has_password = object["robot"] == false && object["roles"].is_array();
     let mut fields = writable(object);
     if has_password {

@@ -15,7 +15,7 @@ pub fn can_hurt(resource: &str) -> bool {
     kind.is_ok_and(|kind| CAN_HURT.contains(&kind))
 }
 
-/// The answer of a dry run. `None` if it is refused or the node is too old: then the write itself has the last word.
+/// The answer of a dry run. `None` if it is refused: then the write itself has the last word.
 pub async fn preview<A: DeserializeOwned, B, Q>(
     context: &Context,
     dry_run: Call<A, B, Q>,
@@ -23,7 +23,6 @@ pub async fn preview<A: DeserializeOwned, B, Q>(
     match context.client.ask(dry_run).await {
         Ok(answer) => Ok(Some(answer)),
         Err(ClientError::Problem { status, .. }) if status < 500 => Ok(None),
-        Err(ClientError::OlderNode(_)) => Ok(None),
         Err(error) => Err(error.into()),
     }
 }

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use clap::Args;
-use muster_client::{Call, Error as ClientError};
+use muster_client::Call;
 use muster_types::fields::ADDRESSES6;
 use muster_types::limits::PAGE_MAX;
 use muster_types::objects::{LIST_OBJECTS, Match, Matches, SEARCH, SearchQuery};
@@ -13,7 +13,7 @@ use serde_json::Value;
 use super::select::Selector;
 use super::tables::ObjectTable;
 use crate::output::yaml;
-use crate::requests::{columns, pages, stored_columns};
+use crate::requests::{columns, pages};
 use crate::{Context, Error, overview};
 
 /// How long a node may search for one page. Searches give way to all other work.
@@ -40,7 +40,7 @@ pub type Listing = Call<Matches, (), SearchQuery>;
 
 /// A search for the items that meet a condition.
 pub fn search(resource: &str, condition: Option<&str>) -> Listing {
-    let call = Call::to(&SEARCH, &[resource]).newer();
+    let call = Call::to(&SEARCH, &[resource]);
     match condition {
         Some(condition) => call.query("where", condition).patience(SEARCH_WAIT),
         None => call,
@@ -77,7 +77,7 @@ pub async fn run(context: &Context, resource: &str, options: &ListOptions) -> Re
     print_usual(context, resource, call, plain).await
 }
 
-/// Prints the usual fields. `plain` is a request for the same items that nodes of 0.2.0 understand too.
+/// Prints the usual fields. `plain` lists the same items without a search, if that is possible.
 pub async fn print_usual(
     context: &Context,
     resource: &str,
@@ -96,54 +96,14 @@ pub async fn print_usual(
             return context.printer.list(rows, &table.columns());
         }
         if resource == "machines" {
-            match overview::print_list(context, search.clone()).await {
-                Err(Error::Api(
-                    ClientError::Problem {
-                        status: 400 | 422, ..
-                    }
-                    | ClientError::OlderNode(_),
-                )) => {}
-                printed => return printed,
-            }
+            return overview::print_list(context, search).await;
         }
     }
-    print_fields_of_kind(context, resource, search, plain).await
-}
-
-/// Prints the columns that the kind declares, as far as the node has them.
-async fn print_fields_of_kind(
-    context: &Context,
-    resource: &str,
-    search: Listing,
-    plain: Option<Listing>,
-) -> Result<(), Error> {
-    let mut columns = columns(resource);
-    // The table has a column for these only if a machine has an IPv6 address.
-    let optional: &[&str] = if resource == "machines" {
-        &[ADDRESSES6]
-    } else {
-        &[]
-    };
-    let table = async |columns: &[&str], optional: &[&str]| {
-        let fields = [columns, optional].concat().join(",");
-        print(context, &search.clone().query("fields", fields), columns).await
-    };
-    let mut printed = table(columns, optional).await;
-    // Nodes of 0.3.0 do not know `roles_from`, and those of 0.5.0 neither `in_use` nor `addresses6`.
-    while let Err(Error::Api(ClientError::Problem {
-        status: 400 | 422, ..
-    })) = printed
-        && let [older @ .., "roles_from" | "in_use"] = columns
-    {
-        printed = table(older, &[]).await;
-        columns = older;
-    }
-    match (printed, plain) {
-        (Err(Error::Api(ClientError::OlderNode(_))), Some(plain)) => {
-            print(context, &plain, &stored_columns(resource)).await
-        }
-        (printed, _) => printed,
-    }
+    let columns = columns(resource);
+    let mut fields = columns.to_vec();
+    // There is a column for these only if a machine has an IPv6 address.
+    fields.extend((resource == "machines").then_some(ADDRESSES6));
+    print(context, &search.query("fields", fields.join(",")), columns).await
 }
 
 /// A table needs all rows for its widths. JSON and YAML are printed page by page.

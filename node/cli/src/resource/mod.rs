@@ -39,7 +39,7 @@ use crate::requests::pages;
 pub use apply::{ApplyOptions, SiteOptions, apply_bundle, compare};
 use edit::EditOptions;
 pub use export::{document, export};
-pub use list::{ListOptions, Listing, search};
+pub use list::{ListOptions, search};
 pub use poll::until;
 pub use select::Selector;
 pub use selection::{Machines, MachinesOrAll, Selection};
@@ -52,7 +52,6 @@ use write::{PatchOptions, Target};
 #[derive(Debug, Subcommand)]
 pub enum Look {
     /// List all, or those that meet a condition.
-    #[command(alias = "ls")]
     List(ListOptions),
     /// Show all fields of one or several.
     Get(Selection),

@@ -15,7 +15,7 @@ use crate::{Context, Error};
 /// Between two lines of progress.
 const POLL: Duration = Duration::from_secs(2);
 
-/// What the site would lack without a node. None if the caller may not read that, or the server is too old to say it.
+/// What the site would lack without a node. None if the caller may not read that, or there is no such node.
 pub async fn impact(context: &Context, node: &str) -> Result<Option<NodeImpact>, Error> {
     match context
         .client

@@ -16,7 +16,7 @@ use super::write::Mode;
 use crate::files::{self, Written};
 use crate::output::yaml;
 use crate::requests::pages;
-use crate::{Context, Error, compat};
+use crate::{Context, Error};
 
 /// The maps in which single values are supplied. Any other field is supplied as a whole.
 const MAPS: [&str; 3] = ["params", "bmc", "headers"];
@@ -146,7 +146,6 @@ pub async fn supply_files(
     {
         return Ok(lacking);
     }
-    // A search, because a node of 0.2.0 would take the uploads and then refuse the apply.
     let stored = pages(
         context,
         search("artifacts", None).query("fields", "path"),
@@ -202,7 +201,7 @@ pub fn with_advice(mut error: Error, missing: &[String]) -> Error {
     for problem in &problems {
         let [kind, key, field] = [&problem.kind, &problem.key, &problem.field]
             .map(|it| it.as_deref().unwrap_or_default());
-        let reason = compat::listed_reason(problem);
+        let reason = problem.reason.clone();
         let is_secret = field == "password"
             || field == "bmc.password"
             || kind.parse().ok().and_then(secret_field) == Some(field);

@@ -6,11 +6,8 @@ use std::ops::Deref;
 use clap::Args;
 use clap::builder::Resettable::Reset;
 use futures::{StreamExt as _, TryStreamExt as _};
-use muster_client::{Call, Error as ClientError};
-use muster_types::fields::{MAINTENANCE, STATUS};
+use muster_client::Call;
 use muster_types::lifecycle::LIST_SKIPPED_MACHINES;
-
-use crate::compat;
 use muster_types::objects::GET_OBJECT;
 use muster_types::resource::Resource;
 
@@ -162,33 +159,8 @@ impl Machines {
             return Ok(BTreeSet::new());
         };
         let call = Call::to(&LIST_SKIPPED_MACHINES, &[]).query("where", &condition);
-        match context.client.ask(call).await {
-            Err(error) if compat::lacks_request(&error) => {
-                in_maintenance_at_older_node(context, &condition).await
-            }
-            skipped => Ok(skipped?
-                .items
-                .into_iter()
-                .map(|planned| planned.machine)
-                .collect()),
-        }
-    }
-}
-
-async fn in_maintenance_at_older_node(
-    context: &Context,
-    condition: &str,
-) -> Result<BTreeSet<String>, Error> {
-    if compat::may_ask_for_maintenance(condition) {
-        return Ok(BTreeSet::new());
-    }
-    match matching(context, "machines", &format!("{STATUS}={MAINTENANCE}")).await {
-        // Nodes up to 0.6.0 do not know the field, and a role may hide it.
-        Err(Error::Api(ClientError::Problem {
-            status: 400 | 403 | 422,
-            ..
-        })) => Ok(BTreeSet::new()),
-        names => Ok(names?.into_iter().collect()),
+        let skipped = context.client.ask(call).await?.items;
+        Ok(skipped.into_iter().map(|planned| planned.machine).collect())
     }
 }
 

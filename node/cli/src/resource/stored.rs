@@ -15,7 +15,7 @@ pub async fn all<T: DeserializeOwned, A, Q>(
     context: &Context,
     list: Call<A, (), Q>,
 ) -> Result<Vec<T>, Error> {
-    let views = pages(context, list.newer(), None).await?;
+    let views = pages(context, list, None).await?;
     views.into_iter().map(typed).collect()
 }
 

@@ -109,10 +109,7 @@ impl Wait<'_> {
                 r#for: self.condition.to_owned(),
                 timeout_secs: turn.as_millis().div_ceil(1000).try_into().ok(),
             };
-            let call = Call::to(&WAIT, &[self.resource, key])
-                .with(&query)
-                .newer()
-                .once();
+            let call = Call::to(&WAIT, &[self.resource, key]).with(&query).once();
             match self.context.client.ask(call.patience(turn + GRACE)).await {
                 Ok(answer) => {
                     self.context.printer.done(&format!(

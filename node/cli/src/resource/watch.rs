@@ -46,7 +46,7 @@ pub async fn run(
         .filter_map(|(name, value)| Some((name, value?)))
         .collect();
     let mut seen = options.after.map(|after| after.to_string());
-    // Nodes of 0.2.0 can follow one of the kinds that they know, or all.
+    // Only a watch has filters and the steps of boots, which are left out unless they are asked for.
     let mut events = if query.is_empty()
         && kinds.is_none_or(|kind| event_kind(kind).is_ok_and(|it| it != "step"))
     {

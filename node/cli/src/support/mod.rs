@@ -18,7 +18,7 @@ use serde_json::{Value, json};
 
 use super::backup::Partial;
 use super::doctor::DoctorOptions;
-use super::{Connection, Context, Error, compat, doctor};
+use super::{Connection, Context, Error, doctor};
 use crate::requests::{list_of, pages_up_to, read};
 use archive::Archive;
 
@@ -105,11 +105,8 @@ impl Gathering<'_> {
         self.one("cluster.json", Call::to(&GET_CLUSTER, &[]))
             .await?;
         for kind in ObjectKind::ALL {
-            match pages_up_to(self.context, list_of(kind), None, OBJECTS_MAX).await {
-                // A node that does not know a kind has no such objects.
-                Err(Error::Api(error)) if compat::lacks_kind(&error) => {}
-                found => self.list(&format!("objects/{}.json", kind.plural()), found)?,
-            }
+            let found = pages_up_to(self.context, list_of(kind), None, OBJECTS_MAX).await;
+            self.list(&format!("objects/{}.json", kind.plural()), found)?;
         }
         let call = Call::to(&LIST_LEASES, &[]);
         let leases = pages_up_to(self.context, call, None, OBJECTS_MAX).await;

@@ -139,7 +139,7 @@ pub async fn hand_back(context: &Context, args: &HandoverArgs, to: OldServer) ->
 
 impl HandoverArgs {
     async fn compare(&self, context: &Context) -> Result<NameHandover, Error> {
-        let call = Call::to(&GET_NAME_HANDOVER, &[self.key.as_str()]).newer();
+        let call = Call::to(&GET_NAME_HANDOVER, &[self.key.as_str()]);
         Ok(context
             .client
             .ask(call.patience(NameHandover::WAIT))

@@ -32,14 +32,14 @@ fn equal_outputs_stand_together_and_failures_last() {
 
 #[test]
 fn only_a_command_that_has_ended_by_itself_has_an_exit_code() {
-    for (outcome, message, code) in [
-        ("done", "", Some(0)),
-        ("failed", "exit code 127: no such file", Some(127)),
-        ("failed", "signal 9", None),
+    for (outcome, sent, code) in [
+        ("done", None, Some(0)),
+        ("failed", Some(127), Some(127)),
+        ("failed", None, None),
     ] {
-        let result = serde_json::json!({"outcome": outcome, "message": message});
+        let result = serde_json::json!({"outcome": outcome, "exit_code": sent});
         let result: AttemptResult = muster_cli::test_support::requests::read(&result).unwrap();
-        assert_eq!(exit_code(&result), code, "{message}");
+        assert_eq!(exit_code(&result), code, "{outcome}");
     }
 }
 

@@ -3,7 +3,6 @@
 
 mod ansible;
 mod command;
-mod compat;
 mod connection;
 mod context_store;
 mod drill_report;

@@ -9,7 +9,7 @@ use uuid::Uuid;
 
 use super::claims::{claims_of, items};
 use super::plan::{self, text};
-use crate::site::{self, has_code, lacks_field};
+use crate::site::{self, has_code};
 use crate::value::Value;
 
 /// The holder in a dry run, if the real one is unknown, or still has its former claim, which cannot change.
@@ -26,7 +26,6 @@ pub async fn machine_fits(
     };
     let condition = format!("uuid={} and {wanted}", quoted(text(instance, "uuid")));
     let search = Call::to(&SEARCH, &["machines"])
-        .newer()
         .query("where", condition)
         .query("fields", "name");
     let page = site::read(client, &search.cast()).await?;
@@ -58,7 +57,8 @@ pub async fn try_out(
         TRIAL_HOLDER.clone_into(&mut order.holder);
     }
     order.replaces = replaced.or(held.first().copied());
-    match dry_run(client, &order).await {
+    let call = Call::to(&CLAIM_MACHINES, &[]).body(&order);
+    match client.json(call.dry_run()).await {
         Err(error) if !config.is_known() && has_code(&error, Code::Unrenderable.word()) => {
             Ok(Vec::new())
         }
@@ -108,24 +108,6 @@ fn machines_in(claims: Vec<Claim>) -> Vec<Uuid> {
         .collect()
 }
 
-async fn dry_run(client: &Client, order: &NewClaim) -> Result<(), Error> {
-    let send = async |order: &NewClaim| {
-        let call = Call::to(&CLAIM_MACHINES, &[]).newer().body(order);
-        client.json(call.dry_run()).await.map(drop)
-    };
-    match send(order).await {
-        // A node of 0.6.0 tries the install only on a free machine.
-        Err(error) if lacks_field(&error, "replaces") => {
-            send(&NewClaim {
-                replaces: None,
-                ..order.clone()
-            })
-            .await
-        }
-        result => result,
-    }
-}
-
 /// The other uses that the release of an instance would end. The user of a plan may lack the permission to ask.
 pub async fn release_warnings(client: &Client, instance: &Value) -> Vec<String> {
     let release = Release {
@@ -133,7 +115,7 @@ pub async fn release_warnings(client: &Client, instance: &Value) -> Vec<String> 
         holder: Some(text(instance, "holder").to_owned()),
         claim: None,
     };
-    let call = Call::to(&RELEASE_MACHINES, &[]).newer().body(&release);
+    let call = Call::to(&RELEASE_MACHINES, &[]).body(&release);
     match client.ask(call.dry_run()).await {
         Ok(released) => released.warnings,
         Err(

@@ -57,18 +57,15 @@ pub async fn holding(client: &Client, instance: &Value) -> Result<Holding, Strin
 async fn unlisted(client: &Client, instance: &Value) -> Result<Holding, String> {
     let uuid = text(instance, "uuid");
     let is_its_machine = |pooled: &PooledMachine| pooled.uuid == uuid;
-    let mut order = Release {
+    let order = Release {
         machines: Vec::new(),
         holder: Some(text(instance, "holder").to_owned()),
         claim: claim_id(instance),
     };
     let deadline = Instant::now() + site::PATIENCE;
     loop {
-        let call = Call::to(&RELEASE_MACHINES, &[]).newer().body(&order);
+        let call = Call::to(&RELEASE_MACHINES, &[]).body(&order);
         match client.ask(call.dry_run()).await {
-            Err(error) if order.claim.is_some() && site::lacks_field(&error, "claim") => {
-                order.claim = None
-            }
             Err(Error::Problem {
                 status: 403 | 404, ..
             }) => break,
@@ -96,7 +93,7 @@ async fn unlisted(client: &Client, instance: &Value) -> Result<Holding, String> 
         return Ok(Holding::Hidden);
     }
     // Without it, a user who may only read is denied any release, but would have seen a claim on a machine that they see.
-    let call: Call = Call::to(&LIST_POOLED, &[]).newer().cast();
+    let call: Call = Call::to(&LIST_POOLED, &[]).cast();
     let listed: Vec<PooledMachine> = items(site::read(client, &call).await?)?;
     if listed.iter().any(is_its_machine) {
         return Ok(Holding::Ended);
@@ -133,7 +130,7 @@ pub async fn finish(client: &Client, claim: &Claim) -> Result<(), Error> {
         holder: claim.holder.clone(),
         id: claim.id,
     };
-    let call = Call::to(&FINISH_CLAIM, &[]).newer().body(&finished);
+    let call = Call::to(&FINISH_CLAIM, &[]).body(&finished);
     client.json(call).await.map(drop)
 }
 
@@ -153,7 +150,7 @@ pub async fn extend(client: &Client, planned: &Value) -> Result<Applied, String>
         never: ttl_secs.is_none(),
         claim: Some(claim.id),
     };
-    let call = Call::to(&EXTEND_CLAIM, &[]).newer().body(&extension);
+    let call = Call::to(&EXTEND_CLAIM, &[]).body(&extension);
     let extended = client.ask(call).await.map_err(site::told)?;
     let at = extended
         .page
@@ -201,10 +198,7 @@ pub fn query(holder: &str) -> ClaimsQuery {
 }
 
 pub fn claims_of(holder: &str) -> Call {
-    Call::to(&LIST_CLAIMS, &[])
-        .newer()
-        .with(&query(holder))
-        .cast()
+    Call::to(&LIST_CLAIMS, &[]).with(&query(holder)).cast()
 }
 
 /// The one of these claims that has this machine.
@@ -222,7 +216,7 @@ pub fn with_machine(claims: Vec<Claim>, uuid: &str) -> Option<(Claim, ClaimedMac
 /// The items of a list. A list that is missing is not empty.
 pub fn items<T: DeserializeOwned>(page: Option<Json>) -> Result<Vec<T>, String> {
     let page =
-        page.ok_or("this cluster has no claims; upgrade it, and run `muster cluster finalize`")?;
+        page.ok_or("the server has no list of claims; check the `endpoints` of the provider")?;
     serde_json::from_value(page["items"].clone())
         .map_err(|error| Error::Unreadable(error).to_string())
 }

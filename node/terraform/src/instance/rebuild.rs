@@ -29,7 +29,7 @@ pub async fn check(
                 only_machine(&claim)?;
                 warnings.extend(claim.warnings);
             }
-            Err(error) if is_wrong_input(&error) || matches!(error, Error::OlderNode(_)) => {
+            Err(error) if is_wrong_input(&error) => {
                 return Err(refusal(planned, error));
             }
             Err(error) => warnings.push(refusal(planned, error)),
@@ -59,7 +59,7 @@ pub async fn start(client: &Client, planned: &Value, config: &Value) -> Result<C
 }
 
 fn call(order: &Rebuild) -> Call<Claim, Rebuild> {
-    Call::to(&REBUILD_CLAIM, &[]).newer().body(order)
+    Call::to(&REBUILD_CLAIM, &[]).body(order)
 }
 
 fn refusal(instance: &Value, error: Error) -> String {

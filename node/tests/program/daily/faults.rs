@@ -5,8 +5,8 @@ use std::os::unix::net::UnixListener;
 
 use serde_json::{Value, json};
 
-use crate::older_node::request;
 use crate::process::workstation::Workstation;
+use crate::stand_in::request;
 
 const SOCKET: &str = "MUSTER_SOCKET=node.sock";
 

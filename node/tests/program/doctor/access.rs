@@ -96,29 +96,6 @@ async fn put(cluster: &Cluster, object: Object) {
 }
 
 #[tokio::test]
-async fn an_upgraded_cluster_is_told_what_is_left_to_do() {
-    let cluster = Cluster::solo_at(3).await;
-    finds(&cluster, 0, &[(Severity::Warning, "are off")]);
-    let mut member = cluster
-        .read(|state| state.members().next().cloned())
-        .unwrap();
-    member.max_schema = 4;
-    propose(&cluster, Command::UpdateMember(Box::new(member)))
-        .await
-        .unwrap();
-    cluster.finalize(Actor("admin".into())).await.unwrap();
-    cluster.read_linear(|_| ()).await.unwrap();
-    finds(
-        &cluster,
-        0,
-        &[
-            (Severity::Warning, "default_roles"),
-            (Severity::Warning, "password_min_length"),
-        ],
-    );
-}
-
-#[tokio::test]
 async fn a_certificate_is_reported_before_it_ends_unless_another_follows() {
     let cluster = Cluster::solo().await;
     let site_names = vec!["muster.site.test".to_owned()];

@@ -32,10 +32,7 @@ pub struct ForgetOptions {
 }
 
 pub async fn count(context: &Context) -> Result<(), Error> {
-    let answer = context
-        .client
-        .json(Call::to(&COUNT_MARKS, &[]).newer())
-        .await?;
+    let answer = context.client.json(Call::to(&COUNT_MARKS, &[])).await?;
     if context.printer.for_programs() {
         return context.printer.object(&answer);
     }
@@ -63,7 +60,7 @@ pub async fn forget(context: &Context, options: ForgetOptions) -> Result<(), Err
         removed_by: options.removed_by,
         resume_rules: options.resume_rules,
     };
-    let call = || Call::to(&FORGET_MARKS, &[]).body(&request).newer();
+    let call = || Call::to(&FORGET_MARKS, &[]).body(&request);
     let planned = context.client.ask(call().dry_run()).await?;
     let selected = planned.forgotten.saturating_add(planned.remaining);
     if selected == 0 {

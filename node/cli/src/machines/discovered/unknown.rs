@@ -16,7 +16,7 @@ const COLUMNS: &[&str] = &[
 ];
 
 async fn recent(context: &Context) -> Result<Vec<Sent<UnknownMachine>>, Error> {
-    Sent::all(pages(context, Call::to(&LIST_UNKNOWN_MACHINES, &[]).newer(), None).await?)
+    Sent::all(pages(context, Call::to(&LIST_UNKNOWN_MACHINES, &[]), None).await?)
 }
 
 pub async fn list(context: &Context) -> Result<(), Error> {
