@@ -16,6 +16,7 @@ mod update;
 
 use std::time::Duration;
 
+use backon::{BackoffBuilder as _, ExponentialBackoff, ExponentialBuilder};
 use muster_model::{
     BmcCause, BmcProblem, Power, PowerAction, PowerOrder, PowerPhase, PowerState, PowerStep, Turn,
 };
@@ -112,17 +113,26 @@ fn busy_too_long(asked: Option<Duration>, said: &str) -> Option<String> {
     ))
 }
 
+/// Endless pauses that double from the first length to the second.
+fn doubling((first, longest): (Duration, Duration)) -> ExponentialBackoff {
+    ExponentialBuilder::new()
+        .with_min_delay(first)
+        .with_max_delay(longest)
+        .without_max_times()
+        .build()
+}
+
 /// The growing pauses between the tries of one thing.
 struct Pauses {
     began: Instant,
-    next: Duration,
+    lengths: ExponentialBackoff,
 }
 
 impl Pauses {
     fn begin() -> Self {
         Self {
             began: Instant::now(),
-            next: PAUSES.0,
+            lengths: doubling(PAUSES),
         }
     }
 
@@ -131,8 +141,8 @@ impl Pauses {
         if self.began.elapsed() >= patience {
             return false;
         }
-        sleep(asked.unwrap_or_default().clamp(self.next, PASSING)).await;
-        self.next = (self.next * 2).min(PAUSES.1);
+        let least = self.lengths.next().unwrap_or(PAUSES.1);
+        sleep(asked.unwrap_or_default().clamp(least, PASSING)).await;
         true
     }
 }
@@ -450,10 +460,8 @@ impl<'a, C: Controller, F: Fence> Work<'a, C, F> {
         said: &str,
     ) -> Result<(), Stop> {
         let end = Instant::now() + patience;
-        let mut pause = LOOKS.0;
-        loop {
+        for pause in doubling(LOOKS) {
             sleep(pause).await;
-            pause = (pause * 2).min(LOOKS.1);
             if let Err(problem) = self.look().await {
                 return Err(Stop::Ended(
                     PowerPhase::Unknown,
@@ -461,8 +469,9 @@ impl<'a, C: Controller, F: Fence> Work<'a, C, F> {
                 ));
             }
             if self.is(wanted) || Instant::now() >= end {
-                return Ok(());
+                break;
             }
         }
+        Ok(())
     }
 }

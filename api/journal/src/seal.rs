@@ -4,6 +4,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use backon::{BackoffBuilder as _, ExponentialBuilder};
 use metrics::{counter, describe_counter};
 use muster_raft::Cluster;
 use muster_site::commit;
@@ -48,17 +49,19 @@ pub fn describe_metrics() {
 
 /// Seals and trims the journal whenever this node leads. Never returns.
 pub async fn keep(cluster: &Cluster) {
-    let mut pause = LOOK;
+    let backoff = ExponentialBuilder::new()
+        .with_min_delay(LOOK)
+        .with_max_delay(PAUSE_MAX)
+        .without_max_times();
     loop {
-        sleep(pause).await;
-        pause = match catch_up(cluster).await {
-            Ok(()) => LOOK,
-            Err(error) => {
-                counter!(FAILURES).increment(1);
-                tracing::warn!(%error, "cannot seal or trim the journal; trying again");
-                (pause * 2).min(PAUSE_MAX)
-            }
-        };
+        for pause in backoff.build() {
+            sleep(pause).await;
+            let Err(error) = catch_up(cluster).await else {
+                break;
+            };
+            counter!(FAILURES).increment(1);
+            tracing::warn!(%error, "cannot seal or trim the journal; trying again");
+        }
     }
 }
 

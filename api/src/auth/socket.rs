@@ -72,9 +72,6 @@ impl Logins {
 
 /// Who logged in to the session of a process, unless root or nobody did. `sudo` and `su` do not change it.
 fn login_uid(pid: i32) -> Option<u32> {
-    let text = std::fs::read_to_string(format!("/proc/{pid}/loginuid")).ok()?;
-    text.trim()
-        .parse()
-        .ok()
-        .filter(|uid| ![0, u32::MAX].contains(uid))
+    let uid = procfs::process::Process::new(pid).ok()?.loginuid().ok()?;
+    (![0, u32::MAX].contains(&uid)).then_some(uid)
 }

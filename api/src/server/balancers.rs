@@ -8,6 +8,7 @@ use axum::extract::ConnectInfo;
 use axum::http::{Extensions, HeaderMap};
 use muster_storage::State;
 use muster_storage::model::Settings;
+use ppp::{v1, v2};
 use tokio::io::AsyncReadExt as _;
 use tokio::net::TcpStream;
 
@@ -17,8 +18,8 @@ const HOPS_MAX: usize = 16;
 /// The longest header of version 1.
 const LINE_MAX: usize = 107;
 
-/// How a header of version 2 begins.
-const SIGNATURE: [u8; 12] = *b"\r\n\r\n\0\r\nQUIT\n";
+/// The length of a header of version 2 without its addresses.
+const FIXED_LENGTH: usize = 16;
 
 /// Marks requests for which a TCP balancer named no client. Their headers come from the client, and are not trusted.
 #[derive(Clone, Copy)]
@@ -87,36 +88,41 @@ async fn version_1(stream: &mut TcpStream) -> Option<Announced> {
     while line.len() < LINE_MAX && !line.ends_with(b"\n") {
         line.push(stream.read_u8().await.ok()?);
     }
-    let line = std::str::from_utf8(&line).ok()?.strip_suffix("\r\n")?;
-    match line.split(' ').collect::<Vec<_>>()[..] {
-        ["PROXY", "UNKNOWN", ..] => Some(Announced::Nobody),
-        ["PROXY", "TCP4" | "TCP6", address, _, port, _] => Some(Announced::Client(
-            SocketAddr::new(address.parse().ok()?, port.parse().ok()?),
-        )),
-        _ => None,
-    }
+    Some(
+        match v1::Header::try_from(line.as_slice()).ok()?.addresses {
+            v1::Addresses::Tcp4(ends) => {
+                Announced::Client((ends.source_address, ends.source_port).into())
+            }
+            v1::Addresses::Tcp6(ends) => {
+                Announced::Client((ends.source_address, ends.source_port).into())
+            }
+            v1::Addresses::Unknown => Announced::Nobody,
+        },
+    )
 }
 
 /// The PROXY protocol, §2.2.
 async fn version_2(stream: &mut TcpStream) -> Option<Announced> {
-    const LOCAL: u8 = 0x20;
-    const PROXY: u8 = 0x21;
-    const TCP4: u8 = 0x11;
-    const TCP6: u8 = 0x21;
-    let mut head = [0; 16];
-    stream.read_exact(&mut head).await.ok()?;
-    let [signature @ .., command, family, high, low] = head;
-    if signature != SIGNATURE {
-        return None;
+    // The fixed part tells the length of the rest.
+    let mut bytes = vec![0; FIXED_LENGTH];
+    stream.read_exact(&mut bytes).await.ok()?;
+    if let Err(v2::ParseError::Partial(_, rest)) = v2::Header::try_from(bytes.as_slice()) {
+        bytes.resize(FIXED_LENGTH + rest, 0);
+        stream
+            .read_exact(bytes.get_mut(FIXED_LENGTH..)?)
+            .await
+            .ok()?;
     }
-    let mut rest = vec![0; u16::from_be_bytes([high, low]).into()];
-    stream.read_exact(&mut rest).await.ok()?;
-    let (address, ports) = match (command, family) {
-        (PROXY, TCP4) => (IpAddr::from(*rest.first_chunk::<4>()?), rest.get(8..)?),
-        (PROXY, TCP6) => (IpAddr::from(*rest.first_chunk::<16>()?), rest.get(32..)?),
-        (LOCAL | PROXY, _) => return Some(Announced::Nobody),
-        _ => return None,
-    };
-    let port = u16::from_be_bytes(*ports.first_chunk()?);
-    Some(Announced::Client(SocketAddr::new(address, port)))
+    let header = v2::Header::try_from(bytes.as_slice()).ok()?;
+    let is_forwarded =
+        header.command == v2::Command::Proxy && header.protocol == v2::Protocol::Stream;
+    Some(match header.addresses {
+        v2::Addresses::IPv4(ends) if is_forwarded => {
+            Announced::Client((ends.source_address, ends.source_port).into())
+        }
+        v2::Addresses::IPv6(ends) if is_forwarded => {
+            Announced::Client((ends.source_address, ends.source_port).into())
+        }
+        _ => Announced::Nobody,
+    })
 }

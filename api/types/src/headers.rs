@@ -1,5 +1,10 @@
 //! Names and values of HTTP headers that nodes and clients share.
 
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
+
+/// The bytes that are escaped in the name of a file.
+const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'.').remove(b'_').remove(b'-');
+
 /// The media type of an RFC 6902 patch.
 pub const JSON_PATCH: &str = "application/json-patch+json";
 
@@ -9,8 +14,7 @@ pub const LOGIN_HEADER: &str = "muster-login";
 /// With `true` in this header, a client accepts that only one node or one room has its uploads at first.
 pub const SINGLE_COPY_HEADER: &str = "muster-accept-single-copy";
 
-/// In this header the command line says which files the objects of an apply come from: [`Files`]. It is a header,
-/// because older nodes refuse unknown fields and parameters.
+/// In this header the command line says which files the objects of an apply come from: [`Files`].
 pub const FILES_HEADER: &str = "muster-files";
 
 /// With this header the command line says that `muster export` has written all files of an apply.
@@ -65,7 +69,7 @@ impl Files {
         let mut end = 0_usize;
         for file in header.split_terminator(',') {
             let (name, count) = file.split_once('=')?;
-            let is_escaped = name.bytes().all(|it| is_plain(it) || it == b'%');
+            let is_escaped = name.split('%').all(|part| Self::escaped(part) == part);
             if !is_escaped || !(1..=Self::NAME_MAX).contains(&name.len()) {
                 return None;
             }
@@ -83,16 +87,8 @@ impl Files {
 
     /// A name as in a URL, so that it is harmless in a header and on a screen.
     fn escaped(name: &str) -> String {
-        let bytes = name.bytes().map(|byte| match is_plain(byte) {
-            true => char::from(byte).to_string(),
-            false => format!("%{byte:02X}"),
-        });
-        let mut escaped: String = bytes.collect();
+        let mut escaped = utf8_percent_encode(name, ESCAPED).to_string();
         escaped.truncate(Self::NAME_MAX);
         escaped
     }
-}
-
-fn is_plain(byte: u8) -> bool {
-    byte.is_ascii_alphanumeric() || b"._-".contains(&byte)
 }

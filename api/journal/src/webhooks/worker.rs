@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use backon::{BackoffBuilder as _, ExponentialBackoff, ExponentialBuilder};
 use muster_raft::Cluster;
 use muster_site::commit;
 use muster_storage::journal::{Delivery, Receiver, Stream};
@@ -15,9 +16,12 @@ use super::target::{Event, Target};
 use super::webhook::Undelivered;
 use super::{syslog, webhook};
 
-/// The wait after a first failure. It doubles with each further one.
-const BACKOFF_MIN: Duration = Duration::from_secs(1);
+/// The wait after a failure doubles up to this.
 const BACKOFF_MAX: Duration = Duration::from_secs(60);
+const BACKOFF: ExponentialBuilder = ExponentialBuilder::new()
+    .with_min_delay(Duration::from_secs(1))
+    .with_max_delay(BACKOFF_MAX)
+    .without_max_times();
 
 /// The least time between two writes of the position. The next leader sends again what came after the last one.
 const STORE_PAUSE: Duration = Duration::from_secs(3);
@@ -53,9 +57,10 @@ enum Link {
 
 struct Failure {
     why: String,
-    /// How many attempts in a row have failed, and how many of them for this cause.
-    count: u32,
+    /// How many attempts in a row have failed for this cause.
     repeats: u32,
+    /// The pauses after further failures.
+    pauses: ExponentialBackoff,
     backoff: Duration,
     at: Instant,
 }
@@ -89,8 +94,8 @@ pub async fn serve(cluster: Cluster, receiver: Receiver, changes: watch::Receive
     let now = Instant::now();
     let failure = problem.map(|why| Failure {
         why,
-        count: 0,
         repeats: 0,
+        pauses: BACKOFF.build(),
         backoff: Duration::ZERO,
         at: now,
     });
@@ -165,9 +170,7 @@ impl DeliveryWorker {
 
     fn backlog(&mut self) -> Result<Backlog, String> {
         let (rights, heads) = self.cluster.read(|state| {
-            let streams = state.streams().into_iter();
-            let heads: Vec<(Stream, u64)> =
-                streams.map(|it| (it, state.journal_head(it).0)).collect();
+            let heads = Stream::ALL.map(|it| (it, state.journal_head(it).0));
             (self.target.rights(state), heads)
         });
         let (rights, mut backlog) = (rights?, Backlog::default());
@@ -289,14 +292,15 @@ impl DeliveryWorker {
         metrics::counter!(FAILURES, "receiver" => self.sort()).increment(1);
         self.link = None;
         self.progress.rewind();
-        let count = self.failure.as_ref().map_or(0, |it| it.count);
-        let backoff = BACKOFF_MIN.saturating_mul(2_u32.saturating_pow(count));
-        let same = self.failure.as_ref().filter(|it| it.why == why);
+        let last = self.failure.take();
+        let same = last.as_ref().filter(|it| it.why == why);
+        let repeats = same.map_or(0, |it| it.repeats).saturating_add(1);
+        let mut pauses = last.map_or_else(|| BACKOFF.build(), |it| it.pauses);
         self.failure = Some(Failure {
-            repeats: same.map_or(0, |it| it.repeats).saturating_add(1),
             why,
-            count: count.saturating_add(1),
-            backoff: backoff.min(BACKOFF_MAX).max(wait),
+            repeats,
+            backoff: pauses.next().unwrap_or(BACKOFF_MAX).max(wait),
+            pauses,
             at: Instant::now(),
         });
     }

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use backon::{BackoffBuilder as _, ExponentialBuilder};
 use metrics::{counter, describe_counter, describe_gauge, gauge};
 use muster_bmc::order::Controller as _;
 use muster_bmc::{Session, Sol, Target};
@@ -24,9 +25,15 @@ use crate::readings::{self, failed};
 pub const CONNECTED: &str = "muster_serial_consoles_connected";
 const FAILURES: &str = "muster_serial_console_failures_total";
 
-/// The pause between attempts doubles from the first to the second.
-const PAUSE_MIN: Duration = Duration::from_secs(1);
+/// The longest pause between attempts.
 const PAUSE_MAX: Duration = Duration::from_secs(30);
+
+/// The jitter makes each pause up to twice as long.
+const BACKOFF: ExponentialBuilder = ExponentialBuilder::new()
+    .with_min_delay(Duration::from_millis(500))
+    .with_max_delay(Duration::from_secs(PAUSE_MAX.as_secs() / 2))
+    .with_jitter()
+    .without_max_times();
 
 /// The pause after a refused login. BMCs lock a user out after a few.
 const LOGIN_PAUSE: Duration = Duration::from_secs(600);
@@ -70,7 +77,7 @@ impl Connection {
     /// Runs until it is stopped.
     pub async fn run(self: Arc<Self>) {
         let mut evict = self.recordings.lock().is_held(self.id);
-        let mut pause = PAUSE_MIN;
+        let mut pauses = BACKOFF.build();
         while !self.stop.is_cancelled() {
             let began = Instant::now();
             let ended = self.attempt(evict).await;
@@ -79,7 +86,7 @@ impl Connection {
             let Err(problem) = ended else { return };
             counter!(FAILURES).increment(1);
             if began.elapsed() > PAUSE_MAX {
-                pause = PAUSE_MIN;
+                pauses = BACKOFF.build();
             }
             let is_refused = problem.cause == BmcCause::Login;
             self.status.lock().problem = Some(problem);
@@ -87,7 +94,7 @@ impl Connection {
             let wait = if is_refused {
                 LOGIN_PAUSE
             } else {
-                pause.mul_f64(rand::random_range(0.5..1.0))
+                pauses.next().unwrap_or(PAUSE_MAX)
             };
             evict = tokio::select! {
                 () = self.stop.cancelled() => false,
@@ -95,7 +102,6 @@ impl Connection {
                 () = self.take_over.notified(), if !is_refused => true,
             };
             self.status.lock().is_in_login_pause = false;
-            pause = PAUSE_MAX.min(pause * 2);
         }
     }
 

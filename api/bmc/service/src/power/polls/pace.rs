@@ -6,6 +6,8 @@ use std::fs;
 use std::path::Path;
 use std::time::Duration;
 
+use procfs::process::Process;
+use procfs::{Current as _, ProcessCGroups, Uptime};
 use tokio::time::Instant;
 
 /// The most polls that begin in one tick.
@@ -30,10 +32,12 @@ pub struct PollPace {
 impl PollPace {
     /// How many polls may begin in this tick.
     pub fn allowance(&mut self) -> usize {
-        let uptime = fs::read_to_string("/proc/uptime").unwrap_or_default();
-        let cgroups = fs::read_to_string("/proc/self/cgroup").unwrap_or_default();
-        let throttled = throttled_periods(Path::new(CGROUP_ROOT), &cgroups);
-        self.allowance_after(Instant::now(), idle_time(&uptime), throttled)
+        let idle = Uptime::current().ok().and_then(idle_time);
+        let cgroups = Process::myself().and_then(|process| process.cgroups());
+        let throttled = cgroups.map_or(0, |cgroups| {
+            throttled_periods(Path::new(CGROUP_ROOT), &cgroups)
+        });
+        self.allowance_after(Instant::now(), idle, throttled)
     }
 
     fn allowance_after(&mut self, now: Instant, idle: Option<Duration>, throttled: u64) -> usize {
@@ -51,10 +55,10 @@ impl PollPace {
     }
 }
 
-/// How often a CPU limit has stopped the cgroup of this process, or one above it such as a slice or a pod. `cgroups` is
-/// the text of `/proc/self/cgroup`.
-fn throttled_periods(root: &Path, cgroups: &str) -> u64 {
-    let Some(own) = cgroups.lines().find_map(|line| line.strip_prefix("0::/")) else {
+/// How often a CPU limit has stopped the cgroup of this process, or one above it such as a slice or a pod.
+fn throttled_periods(root: &Path, cgroups: &ProcessCGroups) -> u64 {
+    let of_version_2 = cgroups.0.iter().find(|cgroup| cgroup.hierarchy == 0);
+    let Some(own) = of_version_2.and_then(|cgroup| cgroup.pathname.strip_prefix('/')) else {
         return 0;
     };
     let count_of = |cgroup: &Path| -> Option<u64> {
@@ -67,22 +71,23 @@ fn throttled_periods(root: &Path, cgroups: &str) -> u64 {
     counts.fold(0, u64::saturating_add)
 }
 
-/// The second number of `/proc/uptime` is the idle time of all processors together. Some sandboxes always say 0.
-fn idle_time(uptime: &str) -> Option<Duration> {
-    let secs = uptime.split_whitespace().nth(1)?.parse().ok()?;
-    let idle = Duration::try_from_secs_f64(secs).ok()?;
-    (!idle.is_zero()).then_some(idle)
+/// The idle time of all processors together. Some sandboxes always say 0.
+fn idle_time(uptime: Uptime) -> Option<Duration> {
+    Some(uptime.idle_duration()).filter(|idle| !idle.is_zero())
 }
 
 #[cfg(test)]
 mod tests {
+    use procfs::FromRead as _;
+
     use super::*;
 
     fn allowances(uptimes: &[&str]) -> Vec<usize> {
         let (mut pace, mut now) = (PollPace::default(), Instant::now());
         let tick = |uptime: &&str| {
             now += Duration::from_secs(1);
-            pace.allowance_after(now, idle_time(uptime), 0)
+            let uptime = Uptime::from_read(uptime.as_bytes()).ok();
+            pace.allowance_after(now, uptime.and_then(idle_time), 0)
         };
         uptimes.iter().map(tick).collect()
     }
@@ -123,7 +128,8 @@ mod tests {
             ("0::/\n", 1),
             ("", 0),
         ] {
-            let counted = throttled_periods(root.path(), cgroups);
+            let parsed = ProcessCGroups::from_read(cgroups.as_bytes()).unwrap();
+            let counted = throttled_periods(root.path(), &parsed);
             assert_eq!(counted, expected, "{cgroups}");
         }
     }
