@@ -1,6 +1,4 @@
 import { expect, test, vi } from 'vitest';
-import { withKnownKinds } from '../src/api/older';
-import { Refusal } from '../src/api/request';
 import { pageFor } from '../src/pages/site/advice';
 import type { Finding } from '../src/pages/site/needs';
 import { filtered } from '../src/site/filter';
@@ -87,15 +85,6 @@ test('whoever reads subnets reads those of IPv6, but only a rule that names them
     const rules = [{ verbs: [verb], kinds: [kind] }];
     expect([allows(rules, 'read', 'subnets6'), allows(rules, 'write', 'subnets6')], kind).toEqual([reads, writes]);
   }
-});
-
-test('a node that does not know IPv6 subnets is asked for the other events', async () => {
-  const older = async (kinds: string) => {
-    if (kinds.includes('subnet6')) throw new Refusal({ status: 400, detail: 'not a kind of event' });
-    return kinds;
-  };
-  expect(await withKnownKinds('subnet,subnet6,zone,lifecycle', older)).toBe('subnet,zone');
-  expect(await withKnownKinds('subnet,subnet6', async (kinds) => kinds)).toBe('subnet,subnet6');
 });
 
 test('a finding about DHCPv6 leads to its subnet, or else to all', () => {

@@ -1,8 +1,7 @@
 // The status of machines, and which of them an action leaves out.
 
 import { afterEach, expect, test, vi } from 'vitest';
-import { searchMachines, withKnownKinds } from '../src/api/older';
-import { Refusal } from '../src/api/request';
+import { searchMachines } from '../src/api/permitted';
 import { release } from '../src/change/claims';
 import { install } from '../src/change/machines';
 import { sparing } from '../src/change/maintenance';
@@ -76,15 +75,10 @@ test('a machine in maintenance is released only if it is chosen alone', async ()
   expect(fetch).not.toHaveBeenCalled();
 });
 
-test('a node of 0.6.0 is asked for all that it knows', async () => {
-  const fetch = answering({ items: [] }).mockResolvedValueOnce(Response.json({}, { status: 400 }));
+test('a search leaves out the fields that the role may not read', async () => {
+  const fetch = answering({ items: [] }).mockResolvedValueOnce(Response.json({}, { status: 403 }));
   await searchMachines(undefined, [['address', 'status'], ['address']]);
   expect(fetch.mock.lastCall?.[0]).toMatch(/fields=address$/);
-  const older = async (kinds: string) => {
-    if (kinds.includes('lifecycle')) throw new Refusal({ status: 400, detail: 'not a kind of event' });
-    return kinds;
-  };
-  expect(await withKnownKinds('subnet6,lifecycle', older)).toBe('subnet6');
 });
 
 test('a job or a boot never replaces the status that the node gives', () => {

@@ -2,7 +2,6 @@
 
 import { fromJson } from './json';
 import { link } from './link.svelte';
-import { withKnownKinds } from './older';
 import { pause, problemOf, send, type Query } from './request';
 import type { Schema } from './types';
 
@@ -34,9 +33,7 @@ async function keep({ query, load, take, tell }: Watcher, signal: AbortSignal) {
       // A node without a quorum hears of no changes.
       if (link.health === 'ready') {
         const headers = { accept: 'text/event-stream' };
-        const open = (kinds: string) =>
-          send({ path: '/watch', query: { ...query, kinds, after }, headers, signal, isLong: true });
-        const { body } = await withKnownKinds(query.kinds, open);
+        const { body } = await send({ path: '/watch', query: { ...query, after }, headers, signal, isLong: true });
         tell?.('');
         for await (const { id, event, data } of messages(body)) {
           if (event === 'gone') after = undefined;

@@ -47,7 +47,6 @@
   let faults = $state.raw<Fault[]>([]);
   const machines = $derived(names ?? chosen);
   const spared = $derived(sparedOf(machines));
-  // An older node refuses the field, also if it is empty.
   const skip = $derived(spared.length ? spared : undefined);
   const isCommand = $derived(run === COMMAND);
   const about = $derived([...workflows, ...tasks].find((it) => it.name === run)?.description);

@@ -1,6 +1,6 @@
 // Orders to the cluster and its nodes.
 
-import { call, problemOf, read } from '../api/request';
+import { call, read } from '../api/request';
 import { command } from '../site/words';
 import { nothing, type Plan } from './plan.svelte';
 
@@ -12,22 +12,12 @@ function order(path: string, body: object, ...notes: string[]): Plan['run'] {
   };
 }
 
-/** What the site lacks without a node. Older versions do not say that. */
-async function warningsAbout(node: string): Promise<string[]> {
-  try {
-    return (await read('/nodes/{key}/impact', { $: node })).warnings;
-  } catch (error) {
-    if (problemOf(error).status === 404) return [];
-    throw error;
-  }
-}
-
 export const drain = (node: string): Plan => ({
   title: `Drain ${node}`,
   verb: 'Drain',
   command: command('cluster', 'drain', node),
   run: async (how) => {
-    const warnings = await warningsAbout(node);
+    const { warnings } = await read('/nodes/{key}/impact', { $: node });
     const run = order(
       'drain',
       { node },

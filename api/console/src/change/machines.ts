@@ -51,9 +51,9 @@ interface InstallOptions {
   byMedia?: boolean;
 }
 
-/** A write reinstalls only if its review has shown the loss of an OS. A node of 0.6.0 gives no plan to show. */
+/** A write reinstalls only if its review has shown the loss of an OS. */
 const installing = (names: string[], reinstall: boolean, order: object) => (how: Run) => {
-  const isAllowed = how.isDry || how.reviewed?.length === 0 || losingOs(how.reviewed).length > 0;
+  const isAllowed = how.isDry || losingOs(how.reviewed).length > 0;
   return bulk('install', names, { ...order, reinstall: reinstall && isAllowed })(how);
 };
 

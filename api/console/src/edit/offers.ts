@@ -1,7 +1,7 @@
 // What exists, for the fields that name other objects.
 
 import kinds from 'virtual:kinds';
-import { readSubnets6 } from '../api/older';
+import { readSubnets6 } from '../api/permitted';
 import { readAll } from '../api/request';
 import { live } from '../site/live.svelte';
 import { query } from '../site/query.svelte';

@@ -1,6 +1,6 @@
 // Adds to the live machines what only searches and tables need. It is read while such a page is open.
 
-import { readSubnets6 } from '../api/older';
+import { readSubnets6 } from '../api/permitted';
 import { problemOf, readAll } from '../api/request';
 import type { Fields, Schema } from '../api/types';
 import { has, numberOf, rangeOf } from '../pages/addresses/map';

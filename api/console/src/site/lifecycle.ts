@@ -7,7 +7,7 @@ export interface ServiceNote {
   by: string;
 }
 
-/** An older node gives none of these. */
+/** A role may hide each of these. */
 export type Lifecycle = {
   status?: string;
   status_reason?: string;

@@ -3,7 +3,7 @@
 
 import kinds from 'virtual:kinds';
 import { SvelteMap } from 'svelte/reactivity';
-import { searchMachines } from '../api/older';
+import { searchMachines } from '../api/permitted';
 import { pause, problemOf, readAll } from '../api/request';
 import type { Schema } from '../api/types';
 import { watch } from '../api/watch';
@@ -203,9 +203,7 @@ const changesMachine = (machine: Machine, step: Step) =>
 
 function search(where?: string, fields: readonly string[] = [...FIELDS, 'power', 'claim', 'in_use']) {
   const chosen = [...fields, ...(session.may('read', 'leases') ? ['address', 'addresses6'] : [])];
-  // Older nodes refuse the fields that they do not know.
-  const ofVersion07 = LIFECYCLE_FIELDS.filter((field) => field !== 'diskless');
-  return searchMachines<Machine>(where, [[...chosen, ...LIFECYCLE_FIELDS], [...chosen, ...ofVersion07], chosen]);
+  return searchMachines<Machine>(where, [[...chosen, ...LIFECYCLE_FIELDS], chosen]);
 }
 
 const readJob: ReadJob = (job, phase) =>

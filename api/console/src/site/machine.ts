@@ -73,7 +73,7 @@ const ALIASES = new Map<string, State>([
 /** The state that a filter or a node names. */
 export const stateNamed = (name: string) => (isState(name) ? name : ALIASES.get(name));
 
-/** Stands in for the status if the node is older, or the role may not read it. */
+/** Stands in for the status if the role may not read it. */
 const OF_INSTALLS: Record<string, State> = {
   armed: 'pending',
   open: 'installing',

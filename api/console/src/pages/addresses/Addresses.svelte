@@ -1,5 +1,5 @@
 <script lang="ts">
-  import { readSubnets6 } from '../../api/older';
+  import { readSubnets6 } from '../../api/permitted';
   import { readAll } from '../../api/request';
   import type { Schema } from '../../api/types';
   import Empty from '../../parts/Empty.svelte';

@@ -1,6 +1,6 @@
 <!-- The MACs that have recently asked to boot, and belong to no machine. -->
 <script lang="ts">
-  import { readUnknownMachines } from '../../api/older';
+  import { read } from '../../api/request';
   import type { Schema } from '../../api/types';
   import Ago from '../../parts/Ago.svelte';
   import Loaded from '../../parts/Loaded.svelte';
@@ -18,7 +18,8 @@
   ]);
 
   // No event tells of such a request.
-  const list = query(() => readUnknownMachines, {
+  const readUnknown = async () => (await read('/unknown-machines')).items;
+  const list = query(() => readUnknown, {
     on: ['machine', 'discovered'],
     everyMs: 5000,
     restMs: 1000,

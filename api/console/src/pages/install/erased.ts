@@ -7,11 +7,10 @@ import { groupBy } from '../../site/words';
 /** Descriptions of disks, each with its machines. */
 export type Erased = [string, string[]][];
 
-/** Leaves out the machines that a dry run skips. An older node calls them unchanged. */
-export function withoutSkipped(described: Erased, { effects = [], unchanged = [] }: Partial<Outcome> = {}): Erased {
-  const skipped = effects.filter((planned) => planned.effect === 'skipped').map((planned) => planned.machine);
-  const kept = new Set([...skipped, ...unchanged]);
-  return described.map(([words, names]) => [words, names.filter((name) => !kept.has(name))]);
+/** Leaves out the machines that a dry run skips. */
+export function withoutSkipped(described: Erased, { effects = [] }: Partial<Outcome> = {}): Erased {
+  const skipped = new Set(effects.filter(({ effect }) => effect === 'skipped').map(({ machine }) => machine));
+  return described.map(([words, names]) => [words, names.filter((name) => !skipped.has(name))]);
 }
 
 /** Puts the disks that a dry run names in place of what the param says. */

@@ -35,7 +35,7 @@
 
   const { name, on }: { name: string; on: () => string[] } = $props();
   const storage = query(() => name && (() => read('/machines/{key}/storage', { $: name })), { on: () => on() });
-  // An older node does not know the field, and a role may hide it.
+  // A search of its own, because a role may hide the field.
   const search = () =>
     readAll<{ disks?: SingleDisk[] }>('/search/machines', { where: `name=${JSON.stringify(name)}`, fields: 'disks' });
   const found = query(() => name && search, { on: () => on() });

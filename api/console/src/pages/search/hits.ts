@@ -2,7 +2,6 @@
 
 import kinds from 'virtual:kinds';
 import schemas from 'virtual:schemas';
-import { isUnknownKind } from '../../api/older';
 import type { Fields, Schema } from '../../api/types';
 import { LEASE_FIELDS, searchedFields } from '../../site/conditions';
 import { filtered, serialOf, type Detailed } from '../../site/filter';
@@ -39,12 +38,7 @@ export const sources = () =>
 export async function groupOf(plural: string, text: string, signal: AbortSignal): Promise<Group> {
   const kind = kinds.find((it) => it.plural === plural);
   const fields = kind ? searchedFields(kind.key, schemas[plural]) : LEASE_FIELDS;
-  const { items, isWhole } = await search<Fields>({ plural, fields, text }, HITS_MAX, signal).catch(
-    (error: unknown) => {
-      if (!isUnknownKind(plural, error)) throw error;
-      return { items: [], isWhole: true };
-    },
-  );
+  const { items, isWhole } = await search<Fields>({ plural, fields, text }, HITS_MAX, signal);
   const hitOf = (item: Fields): Hit => {
     const [key, ...details] = fields.map((it) => item[it]);
     const name = line(key);

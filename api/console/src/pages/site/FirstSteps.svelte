@@ -1,6 +1,6 @@
 <!-- Leads an empty site from the first subnet to the first install. -->
 <script lang="ts">
-  import { readSubnets6 } from '../../api/older';
+  import { readSubnets6 } from '../../api/permitted';
   import { read } from '../../api/request';
   import Command from '../../parts/Command.svelte';
   import Status from '../../parts/Status.svelte';

@@ -1,7 +1,6 @@
 <!-- Installs, alerts, and what people have changed. The same things are one line. -->
 <script lang="ts">
   import kinds from 'virtual:kinds';
-  import { withKnownKinds } from '../../api/older';
   import { readAll } from '../../api/request';
   import type { Schema } from '../../api/types';
   import { time } from '../../site/clock.svelte';
@@ -36,9 +35,7 @@
     const asked = { within_secs: HOUR_MS / 1000, after };
     // If the history no longer goes back to `after`, the next read begins anew.
     after = undefined;
-    const { items, revision } = await withKnownKinds(shown.join(), (kind) =>
-      readAll<Schema['Event']>('/events', { ...asked, kind }),
-    );
+    const { items, revision } = await readAll<Schema['Event']>('/events', { ...asked, kind: shown.join() });
     const kept = asked.after ? entries.filter((it) => Date.parse(it.at) > Date.now() - HOUR_MS) : [];
     [entries, after] = [[...kept, ...entriesOf(items)], Math.max(revision, items.at(-1)?.revision ?? 0)];
     return entries;
