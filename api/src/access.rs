@@ -11,7 +11,7 @@ use axum::http::request::Parts;
 use muster_storage::access::{Denied, Rights, Scope, Target, Verb};
 use muster_storage::journal::{Act, Origin};
 use muster_storage::model::Sha256;
-use muster_storage::{Actor, Feature, State, Timestamp};
+use muster_storage::{Actor, State, Timestamp};
 use muster_types::endpoint::Needs;
 use muster_types::{Code, Problem};
 
@@ -91,13 +91,6 @@ impl Sender {
                 "the credentials have expired or were revoked",
             )
         })
-    }
-
-    /// The origin for a proposal. None until the cluster can store it.
-    pub fn stored_origin(&self, state: &State) -> Option<Box<Origin>> {
-        state
-            .supports(Feature::Roles)
-            .then(|| Box::new(self.origin.clone()))
     }
 
     /// Something that the sender does, for the audit record.

@@ -13,7 +13,7 @@ use axum::http::Method;
 use muster_site::commit::{WRITE_WAIT, commit, proposal};
 use muster_storage::journal::{Act, Ending, Origin, Proof};
 use muster_storage::listing::some_of;
-use muster_storage::{Actor, Command, Feature, Proposal};
+use muster_storage::{Actor, Command, Proposal};
 use muster_types::{Code, Problem};
 use parking_lot::Mutex;
 use serde_json::json;
@@ -51,9 +51,6 @@ pub struct Gathered {
 /// Without a quorum, or when the credentials were revoked meanwhile.
 pub async fn record(app: &App, act: Act) -> Result<(), Problem> {
     let cluster = &app.cluster;
-    if !cluster.supports(Feature::Roles) {
-        return Ok(());
-    }
     let act = tallies::bounded(act);
     let note = Proposal {
         actor: act.actor.clone(),
@@ -134,10 +131,8 @@ pub fn refusal(app: &App, sender: &Sender, problem: &Problem, method: &Method, p
 }
 
 fn count(app: &App, budget: Budget, act: Act) {
-    if app.cluster.supports(Feature::Roles) {
-        let now = app.cluster.now();
-        app.gathered.tallies.lock().add(budget, act, now);
-    }
+    let now = app.cluster.now();
+    app.gathered.tallies.lock().add(budget, act, now);
 }
 
 /// Writes gathered acts as they become due. Never returns.

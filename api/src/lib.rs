@@ -6,7 +6,6 @@
 pub mod access;
 pub mod audit;
 pub mod auth;
-mod compat;
 pub mod oidc;
 pub mod rest;
 pub mod server;

@@ -34,5 +34,5 @@ pub mod server {
     pub const IDLE_TIMEOUT: Duration = crate::server::IDLE_TIMEOUT;
 }
 pub mod write_conditions {
-    pub use crate::rest::write::conditions::{Now, Tag, digest, tag};
+    pub use crate::rest::write::conditions::{Now, Tag, digest, etag};
 }

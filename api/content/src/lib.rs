@@ -135,16 +135,10 @@ mod tests {
 
     /// Commands install it by themselves, also in a cluster that is upgraded and not finalized.
     #[test]
-    fn built_in_content_of_the_last_release_needs_no_newer_schema() {
-        for mut content in Catalog::built_in().unwrap().iter().cloned() {
-            content.fit_schema_8();
-            let schema = match content.name.as_str() {
-                "diskless" | "take-over" => 9,
-                "kubernetes" | "pools" | "proxmox-ve" | "talos" => 8,
-                _ => 5,
-            };
+    fn built_in_content_needs_no_newer_schema_than_the_last_release() {
+        for content in Catalog::built_in().unwrap().iter() {
             assert!(
-                muster_model::schema::needs(&content) <= schema,
+                muster_model::schema::needs(content) <= 9,
                 "{}",
                 content.name
             );

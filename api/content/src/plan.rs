@@ -132,15 +132,17 @@ impl Catalogs {
         outdated.map(|pack| pack.name.clone()).collect()
     }
 
-    /// The installed packs that are older than the built-in ones, or were stored without the fields of a newer schema.
+    /// The installed packs that are older than the built-in ones, or differ from them in the same version. A pack that was
+    /// installed before an upgrade was finalized may be stored without the fields of the newer schema.
     pub fn behind_built_in(&self) -> Vec<String> {
         let chosen = Names::of(&self.installed);
-        let was_fitted = |pack: &Content| {
-            let mut fitted = chosen.applied_to(pack);
-            fitted.fit_schema_8() && self.installed.get(&pack.name) == Some(&fitted)
+        let differs = |pack: &Content| {
+            let installed = self.installed.get(&pack.name);
+            installed
+                .is_some_and(|old| old.version == pack.version && *old != chosen.applied_to(pack))
         };
         let packs = self.built_in.iter();
-        let behind = packs.filter(|pack| self.is_newer_than_installed(pack) || was_fitted(pack));
+        let behind = packs.filter(|pack| self.is_newer_than_installed(pack) || differs(pack));
         behind.map(|pack| pack.name.clone()).collect()
     }
 

@@ -32,8 +32,6 @@ pub struct AgentsWithCa {
     pub having: BTreeSet<AgentId>,
     /// The others that have called lately.
     pub lacking: BTreeSet<AgentId>,
-    /// Those of them that cannot take a new CA. Since 0.8.0.
-    pub too_old: BTreeSet<AgentId>,
 }
 
 impl AgentsWithCa {
@@ -42,7 +40,6 @@ impl AgentsWithCa {
         answers.fold(Self::default(), |mut all, answer| {
             all.having.extend(answer.having);
             all.lacking.extend(answer.lacking);
-            all.too_old.extend(answer.too_old);
             all
         })
     }

@@ -6,7 +6,6 @@ pub mod ca_rotation;
 pub mod certificates;
 pub mod cluster_error;
 pub mod commit;
-pub mod compat;
 pub mod dhcp_notes;
 pub mod liveness;
 pub mod machine_references;

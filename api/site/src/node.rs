@@ -41,8 +41,7 @@ pub enum Question {
     Facts {
         /// Whether it looks for other DHCP servers first.
         probe: bool,
-        /// Whether it asks the DNS forwarders first. Since 0.5.0.
-        #[serde(default)]
+        /// Whether it asks the DNS forwarders first.
         forwarders: bool,
     },
     /// Its metrics, as text.
@@ -56,12 +55,12 @@ pub enum Question {
         /// From where.
         offset: u64,
     },
-    /// When agents last called it. The answer is a [`crate::liveness::Heard`]. Since 0.5.0.
+    /// When agents last called it. The answer is a [`crate::liveness::Heard`].
     Agents {
         /// Only the agent of this machine.
         machine: Option<uuid::Uuid>,
     },
-    /// Asks the leader about serial consoles. Since 0.6.0.
+    /// Asks the leader about serial consoles.
     Console {
         /// What `Consoles::answer` takes.
         request: Value,

@@ -5,7 +5,6 @@
 
 mod applying;
 mod bootenv;
-mod changed_rules;
 mod check;
 mod content;
 mod dhcp;
@@ -23,7 +22,6 @@ mod steps;
 mod warnings;
 
 pub use applying::{Applying, Step, became, editable};
-pub use changed_rules::changed_rules;
 pub use check::check_all;
 pub use content::{all_deleted, unpacked};
 pub use digests::Digests;

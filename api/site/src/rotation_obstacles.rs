@@ -1,14 +1,14 @@
 //! The one list of all that a rotation of the keys or the CA would lock out, or that stands in its way.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use muster_raft::Cluster;
 use muster_storage::access::{Rights, Target};
 use muster_storage::command::Admission;
 use muster_storage::listing::some_of;
-use muster_storage::model::{Bootenv, Credential, InstallPhase, Machine, Medium, ObjectKind, Step};
+use muster_storage::model::{Bootenv, Credential, InstallPhase, Machine, ObjectKind, Step};
 use muster_storage::state::DISCOVERY;
-use muster_storage::{Feature, State, Timestamp};
+use muster_storage::{State, Timestamp};
 use muster_types::agent::report_pause_secs;
 use muster_types::cluster::Obstacle;
 
@@ -24,9 +24,6 @@ const BOOT_SECS: u64 = 300;
 
 /// The systems in memory that start an agent.
 const AGENT_SYSTEMS: [&str; 2] = [DISCOVERY, "rescue"];
-
-/// How the version of a discovery system begins whose agent cannot take a new CA.
-const OLD_DISCOVERY: [&str; 2] = ["muster-agent 0.5.", "muster-agent 0.6."];
 
 const HIDDEN: &str = "<hidden>";
 
@@ -47,14 +44,8 @@ pub enum Cause {
     Invitation,
     /// An agent does not call.
     SilentAgent,
-    /// An agent cannot take a new CA.
-    OldAgent,
     /// An agent has not saved the new CA yet.
     AgentLacksCa,
-    /// A machine waits in a discovery system whose agent cannot take a new CA.
-    OldDiscovery,
-    /// A job has secrets that the schema of the cluster cannot encrypt again.
-    JobSecrets,
     /// Machines in the discovery system get the CA with their next report, within so many seconds.
     DiscoveryPause(u64),
 }
@@ -62,24 +53,20 @@ pub enum Cause {
 impl Cause {
     /// Whether a new key for secrets and tokens is refused for it, unless the user insists.
     pub fn stops_new_key(&self) -> bool {
-        matches!(
-            self,
-            Self::OpenInstall | Self::UnbootedInstall | Self::JobSecrets
-        )
+        matches!(self, Self::OpenInstall | Self::UnbootedInstall)
     }
 
     /// Whether it concerns the agent of a machine.
     pub fn is_of_agent(&self) -> bool {
         matches!(
             self,
-            Self::UnbootedInstall | Self::SilentAgent | Self::OldAgent | Self::AgentLacksCa
+            Self::UnbootedInstall | Self::SilentAgent | Self::AgentLacksCa
         )
     }
 
     fn kind(&self) -> &'static str {
         match self {
             Self::Node(_) => "node",
-            Self::JobSecrets => "job",
             Self::ExposedCa | Self::DiscoveryPause(_) => "site",
             _ => "machine",
         }
@@ -107,14 +94,7 @@ impl Cause {
             Self::SilentAgent => {
                 "its agent does not call, so it gets no new CA; start it, or run `muster agent dismiss`"
             }
-            Self::OldAgent => "its agent is too old to take a new CA; run `muster agent upload`",
             Self::AgentLacksCa => "its agent lacks the new CA; wait until its script has ended",
-            Self::OldDiscovery => {
-                "it waits in a discovery system that cannot take a new CA; run `muster media add discovery`, and restart it"
-            }
-            Self::JobSecrets => {
-                "its secrets keep the old keys alive; before you rotate, let it end or run `muster cluster finalize`"
-            }
             Self::DiscoveryPause(secs) => {
                 return format!(
                     "machines that wait in the discovery system need up to {secs} s more to get the new CA"
@@ -125,7 +105,7 @@ impl Cause {
     }
 }
 
-/// The names of the nodes, machines and jobs, by cause.
+/// The names of the nodes and machines, by cause.
 #[derive(Default)]
 pub struct Obstacles(BTreeMap<Cause, Vec<String>>);
 
@@ -154,7 +134,6 @@ impl Obstacles {
             }
             found.add_machines(state, rights, &agents, now);
             found.add_discovery(state, rights, &sightings, now);
-            found.add_jobs(state, rights);
         });
         found
     }
@@ -197,11 +176,6 @@ impl Obstacles {
                 self.add(Cause::Booting, shown(is_visible, sighting.request.mac));
             }
         }
-        if state.all::<Medium>().any(is_old_discovery) {
-            for waiting in state.all_discovered().filter(|it| !it.ignored) {
-                self.add(Cause::OldDiscovery, shown(is_visible, waiting.sighting.mac));
-            }
-        }
         let began = state
             .cluster()
             .and_then(|it| Some(it.next_ca.as_ref()?.since));
@@ -209,19 +183,6 @@ impl Obstacles {
         let left = began.map_or(0, |began| pause.saturating_sub(now.secs_since(began)));
         if left > 0 && state.agents() > 0 {
             self.add(Cause::DiscoveryPause(left), String::new());
-        }
-    }
-
-    fn add_jobs(&mut self, state: &State, rights: &Rights) {
-        if state.supports(Feature::ResealedJobs) {
-            return;
-        }
-        // A rotation that has begun has its key already.
-        let newest = state.cluster().and_then(|it| Some(it.keyring.last()?.id));
-        let new_key = newest.filter(|_| state.is_rotating_ca());
-        let secrets = state.job_secrets_below(new_key.unwrap_or(u32::MAX));
-        for job in BTreeSet::from_iter(secrets.map(|secret| secret.job)) {
-            self.add(Cause::JobSecrets, shown(rights.sees_job(state, job), job));
         }
     }
 
@@ -323,7 +284,6 @@ fn cause_of_agents(
     let mut known = agents.system.map(id).into_iter().chain(in_memory);
     known.find_map(|agent| match agent {
         _ if heard.having.contains(&agent) => None,
-        _ if heard.too_old.contains(&agent) => Some(Cause::OldAgent),
         _ if !heard.lacking.contains(&agent) => Some(Cause::SilentAgent),
         _ => state.is_rotating_ca().then_some(Cause::AgentLacksCa),
     })
@@ -334,10 +294,4 @@ fn starts_agent(state: &State, bootenv: &str) -> bool {
         .get::<Bootenv>(bootenv)
         .and_then(|it| it.system.as_deref());
     system.is_some_and(|system| AGENT_SYSTEMS.contains(&system))
-}
-
-fn is_old_discovery(medium: &Medium) -> bool {
-    let version = medium.version.as_deref().unwrap_or_default();
-    medium.system.as_deref() == Some(DISCOVERY)
-        && OLD_DISCOVERY.iter().any(|old| version.starts_with(old))
 }

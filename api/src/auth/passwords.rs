@@ -97,7 +97,7 @@ type UserAt = (String, Option<IpAddr>);
 
 /// From where users have signed on, and when that was last recorded.
 #[derive(Default)]
-pub struct SignOns(Mutex<HashMap<UserAt, Option<Instant>>>);
+pub struct SignOns(Mutex<HashMap<UserAt, Instant>>);
 
 impl SignOns {
     fn knows(&self, name: &str, from: Option<IpAddr>) -> bool {
@@ -106,20 +106,15 @@ impl SignOns {
 
     /// Whether a request belongs to a sign-on that is in the audit record.
     pub fn is_recorded(&self, name: &str, from: Option<IpAddr>) -> bool {
-        let recorded = self
-            .0
-            .lock()
-            .get(&(name.to_owned(), from))
-            .copied()
-            .flatten();
+        let recorded = self.0.lock().get(&(name.to_owned(), from)).copied();
         recorded.is_some_and(|at| at.elapsed() < SIGN_ON_LASTS)
     }
 
-    pub fn note(&self, name: &str, from: Option<IpAddr>, is_recorded: bool) {
+    pub fn note(&self, name: &str, from: Option<IpAddr>) {
         let mut known = self.0.lock();
         if known.len() >= SIGN_ONS_MAX {
             known.clear();
         }
-        known.insert((name.to_owned(), from), is_recorded.then(Instant::now));
+        known.insert((name.to_owned(), from), Instant::now());
     }
 }

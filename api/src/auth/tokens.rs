@@ -7,7 +7,7 @@ use muster_site::commit;
 use muster_storage::access::Rights;
 use muster_storage::journal::{Origin, Proof};
 use muster_storage::model::{Sha256, Token};
-use muster_storage::{Actor, Command, Feature, State, Timestamp};
+use muster_storage::{Actor, Command, State, Timestamp};
 use muster_types::{Code, Problem};
 use parking_lot::Mutex;
 
@@ -81,7 +81,7 @@ impl Uses {
             let is_old = token
                 .last_used_at
                 .is_none_or(|stored| now.secs_since(stored) >= STORED_AGE_SECS);
-            if is_old && state.supports(Feature::Roles) && due.len() < BATCH_MAX {
+            if is_old && due.len() < BATCH_MAX {
                 due.push((*hash, *used));
             }
             true

@@ -12,11 +12,11 @@ use muster_site::cluster_error::OrProblem as _;
 use muster_storage::access::{Scope, Target, Verb};
 use muster_storage::journal::{Act, Stream};
 use muster_storage::model::ObjectKind;
-use muster_storage::{Feature, Revision, Timestamp};
+use muster_storage::{Revision, Timestamp};
 use muster_types::audit::{self as api, AuditPage, AuditQuery, Head, Verification, VerifyQuery};
 use muster_types::limits::{PAGE_DEFAULT, PAGE_MAX};
 use muster_types::values::json_len;
-use muster_types::{Code, Problem, nearest};
+use muster_types::{Problem, nearest};
 use serde_json::json;
 
 use super::objects::search::PAGE_OCTETS;
@@ -153,6 +153,7 @@ impl Cursor {
             let refused = number()?;
             let through = Revision(number()?);
             let proof = hex::decode(parts.next()?).ok()?;
+            // A node of 0.8.0 leaves out a zero.
             let of_machines: u64 = parts.next().unwrap_or("0").parse().ok()?;
             Some(Self {
                 place: [done, refused, of_machines],
@@ -166,12 +167,7 @@ impl Cursor {
     fn text(&self) -> String {
         let [done, refused, of_machines] = self.place;
         let proof = hex::encode(&self.proof);
-        let text = format!("{done}.{refused}.{}.{proof}", self.through.0);
-        // A node of 0.4.0 may get the next request. While there is one, this stream is empty.
-        match of_machines {
-            0 => text,
-            number => format!("{text}.{number}"),
-        }
+        format!("{done}.{refused}.{}.{proof}.{of_machines}", self.through.0)
     }
 }
 
@@ -179,14 +175,7 @@ async fn admit(app: &App, access: &Access) -> Result<(), Problem> {
     access
         .rights
         .require(Verb::Read, &Target::all(Scope::Audit))?;
-    auth::informed_for(app, access).await?;
-    match app.cluster.supports(Feature::Roles) {
-        true => Ok(()),
-        false => Err(Problem::new(
-            Code::Conflict,
-            "the audit log begins when the upgrade is complete; run `muster cluster finalize`",
-        )),
-    }
+    auth::informed_for(app, access).await
 }
 
 /// Records a read, unless the request proves that this was done. Returns the proofs for the next page, and for the

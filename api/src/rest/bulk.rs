@@ -13,8 +13,7 @@ use axum::extract::State;
 use axum::http::Method;
 use futures::future::join_all;
 use muster_site::prepare;
-use muster_site::query::{self, Condition, Item, Order, Reader, Scan, Selection};
-use muster_storage::access::Rights;
+use muster_site::query::{self, Condition, Item, Order, Reader, Scan};
 use muster_types::bulk::{self as api, Bulk, BulkItem, BulkResult, Outcome, Selector};
 use muster_types::fields::{MAINTENANCE, RETIRED};
 use muster_types::lifecycle::{self, PlannedMachine};
@@ -72,7 +71,11 @@ async fn change<C: Change>(
     let unselected = || Problem::invalid("select", "must have `where`, `label` or `keys`");
     let selector: Selector = muster_input::read_as(body.take("select").ok_or_else(unselected)?)?;
     let rights = caller.rights();
-    let condition = condition_of(&app, rights, resource, &selector).await?;
+    let condition = Condition::selector(
+        resource,
+        selector.r#where.as_deref(),
+        selector.label.as_deref(),
+    )?;
     query::require(rights, resource, condition.fields())?;
     let mut work = Work {
         app: &app,
@@ -137,34 +140,6 @@ async fn change<C: Change>(
     }
     work.write_pending().await;
     Ok(Json(work.answer.result(&app)))
-}
-
-/// Refuses a `label` that may mean two sets of objects.
-async fn condition_of(
-    app: &App,
-    rights: &Rights,
-    resource: Resource,
-    selector: &Selector,
-) -> Result<Condition, Problem> {
-    let selection = Selection {
-        rights,
-        cluster: &app.cluster,
-        resource,
-        text: selector.r#where.as_deref(),
-        label: selector.label.as_deref(),
-    };
-    let (condition, doubt) = selection.resolve().await?;
-    let Some(doubt) = doubt else {
-        return Ok(condition);
-    };
-    let is_in_doubt = |key: &String| {
-        lookup::item(rights, app, resource, key)
-            .is_some_and(|item| doubt.differing.contains(&item.key()))
-    };
-    match &selector.keys {
-        Some(keys) if !keys.iter().take(PIECE_MAX).any(is_in_doubt) => Ok(condition),
-        _ => Err(Problem::invalid("select.label", doubt.advice)),
-    }
 }
 
 struct Work<'a> {

@@ -14,7 +14,7 @@ use muster_site::{view, visible};
 use muster_storage::access::Rights;
 use muster_storage::command::ClaimCommand;
 use muster_storage::model::Pooled;
-use muster_storage::{Command, Effect, Feature, Revision};
+use muster_storage::{Command, Effect, Revision};
 use muster_types::Problem;
 use muster_types::claims::{
     self as api, Claim, ClaimsQuery, FinishedClaim, PooledMachinePage, Release,
@@ -175,24 +175,12 @@ fn release_command(app: &App, caller: &Caller, release: Release) -> Result<Comma
         if caller.dry_run.is_some() && claim.is_some() && meant.is_empty() {
             return Command::Many(Vec::new());
         }
-        if claim.is_none() || state.supports(Feature::MachineUses) {
-            return ClaimCommand::Release {
-                machines,
-                holder,
-                claim,
-            }
-            .into();
+        ClaimCommand::Release {
+            machines,
+            holder,
+            claim,
         }
-        // The commands of older schemas cannot name a claim, so this node looks for its machines.
-        match Vec::from_iter(meant.iter().map(|pooled| pooled.machine)) {
-            none if none.is_empty() => Command::Many(Vec::new()),
-            machines => ClaimCommand::Release {
-                machines,
-                holder,
-                claim: None,
-            }
-            .into(),
-        }
+        .into()
     }))
 }
 

@@ -16,7 +16,7 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use muster_site::cluster_error::OrProblem as _;
-use muster_site::{prepare, view, visible};
+use muster_site::{view, visible};
 use muster_storage::model::ObjectKind;
 use muster_storage::{Command, NodeId};
 use muster_types::cluster::{
@@ -32,7 +32,7 @@ use super::write::{AuthenticatedCaller, write};
 use crate::access::Access;
 use crate::rest::handlers::Encoded;
 use crate::rest::handlers::Handlers;
-use crate::{App, Shared, audit};
+use crate::{App, Shared};
 
 pub fn bind(handlers: &mut Handlers) {
     handlers.on(&api::GET_CLUSTER, status);
@@ -209,15 +209,9 @@ async fn upgrade(
     Params(UpgradeQuery { to }): Params<UpgradeQuery>,
 ) -> Json<Upgrade> {
     let mut upgrade = app.cluster.upgrade(to);
-    let kinds = [ObjectKind::Workflow, ObjectKind::Task];
-    if kinds
-        .into_iter()
-        .all(|kind| visible::all(&access.rights, kind))
-    {
-        upgrade
-            .warnings
-            .extend(prepare::told(&app.cluster.read(prepare::changed_rules)));
-    }
+    upgrade
+        .warnings
+        .extend(upgrade_steps::outdated_common(&app, &access.rights));
     let impact = match upgrade.left.first().map(|name| app.cluster.find(name)) {
         Some(Ok(next)) => nodes::impact(&app, &access, next).await.warnings,
         _ => Vec::new(),
@@ -245,20 +239,12 @@ async fn finalize(
 ) -> Result<Json<Finalized>, Problem> {
     let Nothing {} = body.read()?;
     let author = orders::authorize(&app, &caller.access)?;
-    let begins_record = author.origin.is_none();
     tracing::info!(
         actor = caller.access.actor.0,
         "switching to the newest schema"
     );
     let raised = app.cluster.finalize(author).await;
     let schema = raised.map_err(|error| app.refusal(error))?;
-    if begins_record {
-        // The older schema could not store where the order came from.
-        let act = caller.access.act("started", "audit", "");
-        if audit::record(&app, act.clone()).await.is_err() {
-            audit::gather(&app, act);
-        }
-    }
     Ok(Json(Finalized { schema }))
 }
 

@@ -55,7 +55,7 @@ async fn get_one(
     });
     let (body, revision) = found.ok_or_else(|| Problem::not_found("lease", &key))?;
     let json = to_json(&body);
-    let headers = [(header::ETAG, etag(&app, revision, &json, &json))];
+    let headers = [(header::ETAG, etag(revision, &json, &json))];
     Ok(Encoded::with(headers, body))
 }
 

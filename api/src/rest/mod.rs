@@ -124,7 +124,6 @@ pub fn router(app: Shared) -> Router {
         middleware::from_fn_with_state(app.clone(), layers::consistency),
         middleware::from_fn(layers::idempotency),
         middleware::from_fn(conditions::reads),
-        middleware::from_fn(crate::compat::adapt),
         middleware::from_fn(write::in_use::tell),
     ));
     let guarded = handlers

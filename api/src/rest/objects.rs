@@ -94,7 +94,7 @@ pub async fn show(
         said.zip(body)
             .ok_or_else(|| lookup::not_found(rights, state, kind, key))
     })?;
-    let headers = [(header::ETAG, etag(app, record.revision, &said, &body))];
+    let headers = [(header::ETAG, etag(record.revision, &said, &body))];
     told.add_to(&mut body);
     let location = (status == StatusCode::CREATED).then(|| location(&[kind.plural(), &name]));
     Ok(Encoded::new((status, headers, location, axum::Json(body))))
@@ -308,7 +308,7 @@ impl Written {
                     let written = view::written(state, &self.object, self.revision);
                     visible::object(rights, state, &self.object, written).unwrap_or_default()
                 });
-                let headers = [(header::ETAG, etag(app, self.revision, &body, &body))];
+                let headers = [(header::ETAG, etag(self.revision, &body, &body))];
                 told.add_to(&mut body);
                 Ok(Encoded::new((status, headers, axum::Json(body))))
             }

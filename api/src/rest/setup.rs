@@ -9,7 +9,6 @@ use axum::Json;
 use axum::extract::State;
 use futures::future::join_all;
 use muster_site::node::HostNetwork;
-use muster_storage::Feature;
 use muster_storage::access::{Target, Verb};
 use muster_storage::model::{ObjectKind, Pool, Settings};
 use muster_types::Problem;
@@ -85,7 +84,7 @@ async fn examine(app: &App, network: &HostNetwork) -> NodeNetwork {
             router: network.gateway,
             dns_servers: network.dns_servers.clone(),
             ssh_keys: Vec::new(),
-            protect_in_use: state.supports(Feature::MachineUses) && is_new_site(state),
+            protect_in_use: is_new_site(state),
             unknown_bootenv: None,
         },
     })

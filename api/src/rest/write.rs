@@ -161,7 +161,7 @@ pub async fn write(
 ) -> Result<Outcome, Problem> {
     let (access, now) = (&caller.access, app.cluster.now());
     let (request, remember) = caller.identity(app);
-    let (rights, origin, command, assessment) = app.cluster.read(|state| {
+    let (rights, command, assessment) = app.cluster.read(|state| {
         let rights = access.rights_now(state, now)?;
         let command = match permit::check(&rights, state, &command) {
             // The first try has deleted the object. The cluster answers with that outcome, whatever is proposed.
@@ -171,13 +171,13 @@ pub async fn write(
             checked => checked.map(|()| command)?,
         };
         let assessment = Assessment::of(&caller, &rights, state, &command);
-        Ok::<_, Problem>((rights, access.stored_origin(state), command, assessment))
+        Ok::<_, Problem>((rights, command, assessment))
     })?;
     let disk_check = KeptDiskCheck::before(app, &caller, &command).await;
     let proposal = Proposal {
         request,
         actor: access.actor.clone(),
-        origin,
+        origin: Some(Box::new(access.origin.clone())),
         if_match,
         overridden: assessment.overridden,
         tenant_network: caller.restores_tenant_network,

@@ -135,27 +135,25 @@ async fn a_file_that_did_not_change_leaves_an_install_and_what_others_set_alone(
 
 #[tokio::test]
 async fn what_would_end_an_install_is_refused_with_the_command_that_cancels_it() {
-    for cluster in [Cluster::solo().await, Cluster::solo_at(2).await] {
-        let api = site(cluster).await;
-        apply(&api, &m1(json!({"bootenv": "local"}))).await;
-        let order = json!({"bootenv": "debian"});
-        api.post(ORDER, &order).await.expect(201);
-        let file = json!([{"kind": "profile", "name": "p"}, m1(json!({"bootenv": "rescue"}))]);
-        let (code, detail) = api.apply(&file).await.problem(409);
-        assert_eq!(code, "conflict");
-        assert!(detail.contains("`muster machines cancel m1`"), "{detail}");
-        assert_eq!(phase(&api).await, "armed");
-        api.get("/api/v1/profiles/p").await.problem(404);
-        api.delete(INSTALL).await.expect(204);
-        api.apply(&file).await.expect(200);
-        assert_eq!(api.get(M1).await.json()["bootenv"], "rescue");
-        // PUT and PATCH do what they say.
-        api.post(ORDER, &order).await.expect(201);
-        api.patch(M1, &json!({"bootenv": "rescue"}))
-            .await
-            .expect(200);
-        assert_eq!(phase(&api).await, "cancelled");
-    }
+    let api = site(Cluster::solo().await).await;
+    apply(&api, &m1(json!({"bootenv": "local"}))).await;
+    let order = json!({"bootenv": "debian"});
+    api.post(ORDER, &order).await.expect(201);
+    let file = json!([{"kind": "profile", "name": "p"}, m1(json!({"bootenv": "rescue"}))]);
+    let (code, detail) = api.apply(&file).await.problem(409);
+    assert_eq!(code, "conflict");
+    assert!(detail.contains("`muster machines cancel m1`"), "{detail}");
+    assert_eq!(phase(&api).await, "armed");
+    api.get("/api/v1/profiles/p").await.problem(404);
+    api.delete(INSTALL).await.expect(204);
+    api.apply(&file).await.expect(200);
+    assert_eq!(api.get(M1).await.json()["bootenv"], "rescue");
+    // PUT and PATCH do what they say.
+    api.post(ORDER, &order).await.expect(201);
+    api.patch(M1, &json!({"bootenv": "rescue"}))
+        .await
+        .expect(200);
+    assert_eq!(phase(&api).await, "cancelled");
 }
 
 #[tokio::test]
@@ -224,30 +222,23 @@ async fn an_apply_writes_what_the_file_names_takes_back_what_it_named_and_leaves
 
 #[tokio::test]
 async fn a_first_apply_takes_nothing_away_and_names_what_it_left() {
-    // In an upgrade every apply is a first one.
-    for (cluster, again) in [
-        (Cluster::solo().await, false),
-        (Cluster::solo_at(2).await, true),
-    ] {
-        let api = site(cluster).await;
-        let machine = m1(
-            json!({"bootenv": "rescue", "labels": {"rack": "r1", "owner": "ann"},
+    let api = site(Cluster::solo().await).await;
+    let machine = m1(
+        json!({"bootenv": "rescue", "labels": {"rack": "r1", "owner": "ann"},
             "params": {"color": "blue"}}),
-        );
-        api.post("/api/v1/machines", &machine).await.expect(201);
-        let file = m1(json!({"labels": {"rack": "r2"}}));
-        let left = vec!["bootenv", "labels.owner", "params.color"];
-        let expected = ("changed", vec!["labels.rack"], vec![], left.clone());
-        assert_eq!(became(&apply(&api, &file).await), expected);
-        let known = api.get(M1).await.json();
-        assert_eq!(known["bootenv"], "rescue");
-        assert_eq!(known["labels"], json!({"rack": "r2", "owner": "ann"}));
-        assert_eq!(known["params"], json!({"color": "blue"}));
-        let left = if again { left } else { vec![] };
-        let expected = ("unchanged", vec![], vec![], left);
-        assert_eq!(became(&apply(&api, &file).await), expected);
-        assert_eq!(api.get(M1).await.json(), known);
-    }
+    );
+    api.post("/api/v1/machines", &machine).await.expect(201);
+    let file = m1(json!({"labels": {"rack": "r2"}}));
+    let left = vec!["bootenv", "labels.owner", "params.color"];
+    let expected = ("changed", vec!["labels.rack"], vec![], left);
+    assert_eq!(became(&apply(&api, &file).await), expected);
+    let known = api.get(M1).await.json();
+    assert_eq!(known["bootenv"], "rescue");
+    assert_eq!(known["labels"], json!({"rack": "r2", "owner": "ann"}));
+    assert_eq!(known["params"], json!({"color": "blue"}));
+    let expected = ("unchanged", vec![], vec![], vec![]);
+    assert_eq!(became(&apply(&api, &file).await), expected);
+    assert_eq!(api.get(M1).await.json(), known);
 }
 
 #[tokio::test]

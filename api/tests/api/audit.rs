@@ -11,10 +11,10 @@ use axum::http::Request;
 use futures::future::BoxFuture;
 use muster_api::auth::Peer;
 use muster_api::{App, audit};
-use muster_raft::{Cluster, Error};
+use muster_raft::Error;
 use muster_site::node::{Node, Question};
+use muster_storage::NodeId;
 use muster_storage::journal::Stream;
-use muster_storage::{NodeId, State};
 use muster_types::cluster::Diagnosis;
 use serde_json::{Value, json};
 
@@ -273,19 +273,6 @@ async fn a_failed_write_leaves_a_short_entry_without_its_body() {
         "{text}"
     );
     assert!(text.len() < 1000 && !text.contains("hunter"), "{text}");
-}
-
-#[tokio::test]
-async fn before_finalize_things_work_unrecorded() {
-    let api = Api::on(Cluster::solo_at(3).await);
-    api.post("/api/v1/cluster/join-tokens", &json!({"ttl_secs": 60}))
-        .await
-        .expect(201);
-    let before = api.cluster.read(State::revision);
-    api.call("GET", BACKUP, &[PASSPHRASE], "").await.expect(200);
-    guess(&api, "127.0.0.1").await;
-    audit::flush(&api.app).await;
-    assert_eq!(api.cluster.read(State::revision), before);
 }
 
 /// A node with one finding about the site, and one about a user.

@@ -1,7 +1,6 @@
 //! Many objects at once, and what machines get of them.
 
 use crate::common::Api;
-use muster_raft::Cluster;
 use serde_json::{Value, json};
 
 /// Every kind, what is named after what names it.
@@ -273,30 +272,27 @@ async fn a_secret_in_a_bundle_is_put_back_as_it_was() {
 
 #[tokio::test]
 async fn what_two_files_say_alike_is_written_once() {
-    // In the middle of an upgrade as ever.
-    for cluster in [Cluster::solo_at(2).await, Cluster::solo().await] {
-        let api = Api::on(cluster);
-        let profile = json!({"kind": "profile", "name": "p", "params": {"a": 1}});
-        let user = json!({"kind": "user", "name": "ann", "password": "hunter2 again"});
-        let both = json!([profile, user, user, profile]);
-        for created in [true, false] {
-            let answer = api.apply(&both).await.expect(200).json();
-            let items = answer["items"].as_array().unwrap().iter();
-            let items: Vec<_> = items.map(|it| (&it["key"], &it["created"])).collect();
-            let created = json!(created);
-            assert_eq!(items, [(&json!("p"), &created), (&json!("ann"), &created)]);
-        }
-        // What differs is told by its place in what was sent.
-        let other = json!({"kind": "profile", "name": "p"});
-        let (_, detail) = api
-            .apply(&json!([profile, profile, user, other]))
-            .await
-            .problem(422);
-        assert!(detail.contains("as objects 1 and 4"), "{detail}");
-        let mut read = profile.clone();
-        read["revision"] = json!(1);
-        api.apply(&json!([profile, read])).await.problem(422);
+    let api = Api::new().await;
+    let profile = json!({"kind": "profile", "name": "p", "params": {"a": 1}});
+    let user = json!({"kind": "user", "name": "ann", "password": "hunter2 again"});
+    let both = json!([profile, user, user, profile]);
+    for created in [true, false] {
+        let answer = api.apply(&both).await.expect(200).json();
+        let items = answer["items"].as_array().unwrap().iter();
+        let items: Vec<_> = items.map(|it| (&it["key"], &it["created"])).collect();
+        let created = json!(created);
+        assert_eq!(items, [(&json!("p"), &created), (&json!("ann"), &created)]);
     }
+    // What differs is told by its place in what was sent.
+    let other = json!({"kind": "profile", "name": "p"});
+    let (_, detail) = api
+        .apply(&json!([profile, profile, user, other]))
+        .await
+        .problem(422);
+    assert!(detail.contains("as objects 1 and 4"), "{detail}");
+    let mut read = profile.clone();
+    read["revision"] = json!(1);
+    api.apply(&json!([profile, read])).await.problem(422);
 }
 
 #[tokio::test]

@@ -1,7 +1,6 @@
 //! Conditions of requests: they cover all that is shown of an object, and hold wherever they are sent.
 
 use crate::common::{Answer, Api};
-use muster_raft::Cluster;
 use muster_storage::Command;
 use muster_storage::model::{Attempt, Revision};
 use serde_json::{Value, json};
@@ -150,29 +149,6 @@ async fn a_revision_alone_is_a_condition_on_the_record() {
         .await
         .expect(200);
     conditional(&api, "DELETE", M1, &quoted, &json!({}))
-        .await
-        .problem(412);
-}
-
-/// In the middle of an upgrade what one node has told is shown to another, which may be of 0.2.0.
-#[tokio::test]
-async fn while_a_node_is_older_a_tag_is_the_revision() {
-    let api = Api::on(Cluster::solo_at(2).await);
-    let machine = json!({"name": "m1", "macs": ["52:54:00:00:00:50"]});
-    let made = api.post("/api/v1/machines", &machine).await.expect(201);
-    let quoted = format!("\"{}\"", made.json()["revision"]);
-    assert_eq!(made.header("etag"), quoted);
-    assert_eq!(tag(&api).await, quoted);
-    // It does not tell that the machine is locked: so the answer is whole, whoever has which tag.
-    api.put(&format!("{M1}/lock"), &json!({})).await.expect(200);
-    let known = format!("If-None-Match: {quoted}");
-    let shown = api.call("GET", M1, &[&known], "").await.expect(200);
-    assert!(shown.json()["locked"].is_object());
-    api.delete(&format!("{M1}/lock")).await.expect(204);
-    conditional(&api, "PATCH", M1, &quoted, &json!({"params": {"a": 1}}))
-        .await
-        .expect(200);
-    conditional(&api, "PATCH", M1, &quoted, &json!({"params": {"a": 2}}))
         .await
         .problem(412);
 }

@@ -1,4 +1,4 @@
-//! The fields for DHCP and DNS that programs of 0.3.0 do not know, and who may use them.
+//! The fields for DHCP and DNS that a PUT keeps, and who may use them.
 
 use serde_json::{Value, json};
 

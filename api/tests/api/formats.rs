@@ -82,7 +82,7 @@ async fn yaml_goes_in_and_out_and_other_types_are_refused() {
         (created.header("location"), created.header("content-type")),
         (M1, "application/yaml")
     );
-    let read: Value = serde_yaml_ng::from_str(&created.text).unwrap();
+    let read: Value = serde_saphyr::from_str(&created.text).unwrap();
     assert_eq!(read["labels"], json!({"firmware": "1.10", "land": "no"}));
     assert_eq!(
         read,
@@ -116,7 +116,7 @@ async fn yaml_goes_in_and_out_and_other_types_are_refused() {
             .unwrap()
             .contains(&json!("application/yaml"))
     );
-    // 0.2.0 read JSON under any type.
+    // Some programs send JSON under this type.
     api.call("PATCH", M1, &["content-type: text/plain"], "{}")
         .await
         .expect(200);

@@ -2,10 +2,9 @@
 
 mod secrets;
 
-use muster_raft::Cluster;
 use muster_storage::command::Bind;
 use muster_storage::journal::Stream;
-use muster_storage::model::{Member, ObjectKind};
+use muster_storage::model::ObjectKind;
 use muster_storage::{Command, State, Timestamp};
 use serde_json::{Value, json};
 
@@ -202,42 +201,6 @@ async fn objects_of_many_kinds_come_back_as_they_were() {
             .expect(200);
         assert_eq!(stored().object, first.object);
     }
-}
-
-#[tokio::test]
-async fn the_version_from_before_an_upgrade_is_kept() {
-    let api = Api::on(Cluster::solo_at(3).await);
-    let old = api
-        .put("/api/v1/profiles/web", &json!({"description": "old"}))
-        .await
-        .expect(201)
-        .json();
-    for path in ["history/profiles/web", "leases/10.77.0.50/at"] {
-        let (_, why) = api.get(&format!("/api/v1/{path}")).await.problem(409);
-        assert!(why.contains("muster cluster finalize"), "{why}");
-    }
-    let member = api.cluster.read(|it| it.members().next().cloned()).unwrap();
-    api.propose(Command::UpdateMember(Box::new(Member {
-        max_schema: 4,
-        ..member
-    })))
-    .await;
-    api.post("/api/v1/cluster/finalize", &json!({}))
-        .await
-        .expect(200);
-    let started = read(&api, "audit?action=started").await;
-    assert_eq!(column(&started, "/origin/proof"), json!(["socket"]));
-
-    assert_eq!(
-        column(&history(&api, "profiles/web").await, "/action"),
-        json!(["existed"])
-    );
-    let new = change(&api, "profiles/web", json!({"description": "new"})).await;
-    let page = history(&api, "profiles/web").await;
-    assert_eq!(column(&page, "/revision"), json!([new, old["revision"]]));
-    assert_eq!(column(&page, "/actor"), json!(["admin", null]));
-    let reverted = revert(&api, "profiles/web", &old["revision"]).await;
-    assert_eq!(reverted.expect(200).json()["description"], "old");
 }
 
 #[tokio::test]

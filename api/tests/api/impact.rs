@@ -32,7 +32,7 @@ async fn site() -> Api {
     api
 }
 
-/// What the dry run of `METHOD /path` says of whom it hurts. Older clients get the same as warnings.
+/// What the dry run of `METHOD /path` says of whom it hurts. The warnings begin with the same.
 async fn hurts(api: &Api, request: &str, body: &Value) -> String {
     let (method, path) = request.split_once(' ').unwrap();
     let body = match body {

@@ -1,4 +1,4 @@
-//! Programs tell problems apart by fields. Clients of 0.5.0 read the messages instead, so those words must stay.
+//! Programs tell problems apart by fields.
 
 use serde_json::{Value, json};
 
@@ -9,7 +9,7 @@ fn detail(problem: &Value) -> &str {
 }
 
 #[tokio::test]
-async fn what_an_object_lacks_has_a_reason_and_the_words_of_0_5_0() {
+async fn what_an_object_lacks_has_a_reason() {
     let api = Api::new().await;
     for (object, reason, words) in [
         (
@@ -36,7 +36,7 @@ async fn what_an_object_lacks_has_a_reason_and_the_words_of_0_5_0() {
 }
 
 #[tokio::test]
-async fn an_unknown_task_has_a_reason_and_the_words_of_0_5_0() {
+async fn an_unknown_task_has_a_reason() {
     let api = Api::new().await;
     let machine = json!([{"kind": "machine", "name": "m1", "macs": ["52:54:00:00:00:01"]}]);
     api.apply(&machine).await.expect(200);
@@ -47,7 +47,30 @@ async fn an_unknown_task_has_a_reason_and_the_words_of_0_5_0() {
 }
 
 #[tokio::test]
-async fn a_schema_that_does_not_fit_names_its_param_and_has_the_words_of_0_5_0() {
+async fn a_stored_value_that_a_pattern_no_longer_matches_still_applies_and_renders() {
+    let api = Api::new().await;
+    let machine = |owner: &str, description: &str| {
+        json!([{"kind": "machine", "name": "m1", "macs": ["52:54:00:00:00:01"], "description": description,
+            "params": {"owner": owner}}])
+    };
+    api.apply(&machine("jürgen", "old")).await.expect(200);
+    let param = json!([
+        {"kind": "param", "name": "owner", "schema": {"pattern": r"^(?!-)\w+$"}},
+        {"kind": "template", "name": "motd", "contents": "{{ params.owner }}"},
+    ]);
+    api.post("/api/v1/apply?force=true", &param)
+        .await
+        .expect(200);
+
+    api.apply(&param).await.expect(200);
+    api.apply(&machine("jürgen", "new")).await.expect(200);
+    let rendered = api.get("/api/v1/machines/m1/render?template=motd").await;
+    assert_eq!(rendered.expect(200).text, "jürgen");
+    api.apply(&machine("jörg", "new")).await.expect(422);
+}
+
+#[tokio::test]
+async fn a_schema_that_does_not_fit_names_its_param() {
     let api = Api::new().await;
     let profile = json!([{"kind": "profile", "name": "p", "params": {"size": "large"}}]);
     api.apply(&profile).await.expect(200);

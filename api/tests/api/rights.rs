@@ -2,7 +2,6 @@
 
 use std::fmt::Write as _;
 
-use muster_raft::Cluster;
 use muster_types::routes::ROUTES;
 use serde_json::{Value, json};
 
@@ -254,37 +253,6 @@ async fn a_user_looks_after_itself() {
             api.by(&eve, request, body.clone()).await.status,
             status,
             "{request}"
-        );
-    }
-}
-
-#[tokio::test]
-async fn until_an_upgrade_is_finalized_only_admin_manages_users_and_nodes() {
-    let api = Api::on(Cluster::solo_at(3).await);
-    api.put("/api/v1/users/eve", &json!({"password": "one"}))
-        .await
-        .expect(201);
-    let eve = api.token("eve").await;
-    let file = |user: &str, password: &str| json!([{"kind": "template", "name": "t", "contents": "x"}, {"kind": "user", "name": user, "password": password}]);
-    for (request, body, status) in [
-        ("POST /apply", file("admin", "mine"), 403),
-        ("POST /apply", file("bob", "mine"), 403),
-        ("GET /templates/t", Value::Null, 404),
-        ("POST /apply", file("eve", "one"), 200),
-        ("GET /users/admin", Value::Null, 200),
-        ("PATCH /settings/cluster", json!({"lease_secs": 600}), 200),
-        (
-            "PATCH /settings/cluster",
-            json!({"finalize_after_secs": 1}),
-            403,
-        ),
-        ("POST /cluster/finalize", json!({}), 403),
-        ("GET /cluster/backup", Value::Null, 403),
-    ] {
-        assert_eq!(
-            api.by(&eve, request, body.clone()).await.status,
-            status,
-            "{request} {body}"
         );
     }
 }

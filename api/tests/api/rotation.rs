@@ -2,7 +2,7 @@
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use muster_raft::{Cluster, Purpose};
+use muster_raft::Purpose;
 use muster_storage::model::Status;
 use serde_json::{Value, json};
 
@@ -85,20 +85,6 @@ async fn a_new_ca_drops_the_old_keys_although_a_job_waits_with_a_secret() {
         keyring.open_sealed(Purpose::Params, secret.sealed, &secret.place())
     });
     assert_eq!(opened.unwrap(), b"\"4711\"");
-}
-
-#[tokio::test]
-async fn before_the_upgrade_is_finalized_such_a_job_is_named() {
-    let api = with_waiting_job(Api::on(Cluster::solo_at(8).await)).await;
-    assert_eq!(affected(&api).await, ["job 1"]);
-    let refused = api.post(ROTATE_KEYS, &json!({})).await.expect(409);
-    assert!(refused.text.contains("job `1`"), "{}", refused.text);
-    assert_eq!(keys(&api), [1]);
-
-    rotate_ca(&api, false).await.expect(409);
-    rotate_ca(&api, true).await.expect(204);
-    assert_eq!(keys(&api), [1, 2], "the job still needs its key");
-    assert_eq!(status(&api).await["has_old_keys"], true);
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -119,7 +119,7 @@ async fn a_mistake_in_a_query_is_refused_and_named() {
     api.get(&url("search/users", &[("sort", "password_hash")]))
         .await
         .problem(400);
-    // A node of 0.2.0 would ignore it there.
+    // Only a search takes it.
     api.get(&url("machines", &[("where", "name=m1")]))
         .await
         .problem(400);

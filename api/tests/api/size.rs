@@ -38,7 +38,7 @@ async fn an_object_has_a_limit_and_what_was_larger_stays() {
         assert_eq!(code, "invalid");
         assert!(detail.contains("`muster artifacts upload`"), "{detail}");
     }
-    // As 0.2.0 took it.
+    // As it was stored before the limit came.
     let mut object = large.clone();
     object.as_object_mut().unwrap().remove("kind");
     let object = serde_json::from_value(json!({ "machine": object })).unwrap();

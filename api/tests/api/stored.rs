@@ -2,13 +2,12 @@
 //! warning.
 
 use crate::common::Api;
-use muster_raft::Cluster;
 use muster_storage::Command;
 use muster_storage::command::PutMode;
 use muster_storage::model::Object;
 use serde_json::{Value, json};
 
-/// What 0.2.0 took without a word: kind, key, fields, and a change that has nothing to do with it.
+/// What may be stored from before a check came: kind, key, fields, and a change that has nothing to do with it.
 fn odd() -> Vec<(&'static str, &'static str, Value, Value)> {
     let zeros = "00:00:00:00:00:00";
     vec![
@@ -53,50 +52,32 @@ fn odd() -> Vec<(&'static str, &'static str, Value, Value)> {
 
 #[tokio::test]
 async fn what_was_stored_before_a_check_came_is_written_again() {
-    for cluster in [Cluster::solo_at(2).await, Cluster::solo().await] {
-        let api = Api::on(cluster);
-        for (kind, _, fields, _) in odd() {
-            let object: Object = serde_json::from_value(json!({ kind: fields })).unwrap();
-            let mode = PutMode::Apply;
-            api.propose(Command::Put { object, mode }).await;
-        }
-        let file = odd().into_iter().map(|(kind, _, mut fields, _)| {
-            fields["kind"] = kind.into();
-            fields
-        });
-        let file = Value::Array(file.collect());
-        for _ in 0..2 {
-            let answer = api.apply(&file).await.expect(200).json();
-            for (kind, key, ..) in odd() {
-                let about = format!("{kind} `{key}`: ");
-                let mut told = answer["warnings"].as_array().unwrap().iter();
-                let is_told = told.any(|text| text.as_str().unwrap().starts_with(&about));
-                assert!(is_told, "{about}{}", answer["warnings"]);
-            }
-        }
-        for (kind, key, _, change) in odd() {
-            let path = format!("/api/v1/{kind}s/{key}");
-            let read = api.get(&path).await.expect(200).json();
-            api.put(&path, &read).await.expect(200);
-            api.patch(&path, &change).await.expect(200);
+    let api = Api::new().await;
+    for (kind, _, fields, _) in odd() {
+        let object: Object = serde_json::from_value(json!({ kind: fields })).unwrap();
+        let mode = PutMode::Apply;
+        api.propose(Command::Put { object, mode }).await;
+    }
+    let file = odd().into_iter().map(|(kind, _, mut fields, _)| {
+        fields["kind"] = kind.into();
+        fields
+    });
+    let file = Value::Array(file.collect());
+    for _ in 0..2 {
+        let answer = api.apply(&file).await.expect(200).json();
+        for (kind, key, ..) in odd() {
+            let about = format!("{kind} `{key}`: ");
+            let mut told = answer["warnings"].as_array().unwrap().iter();
+            let is_told = told.any(|text| text.as_str().unwrap().starts_with(&about));
+            assert!(is_told, "{about}{}", answer["warnings"]);
         }
     }
-}
-
-#[tokio::test]
-async fn a_bundle_may_change_as_many_objects_in_the_middle_of_an_upgrade() {
-    let api = Api::on(Cluster::solo_at(2).await);
-    let file = |value: &str| {
-        let profile = |number| json!({"kind": "profile", "name": format!("p{number}"), "params": {"a": value}});
-        Value::Array((0..Command::MANY_MAX).map(profile).collect())
-    };
-    api.apply(&file("one")).await.expect(200);
-    let answer = api.apply(&file("two")).await.expect(200).json();
-    assert_eq!(
-        answer["items"][0]["result"], "changed",
-        "{}",
-        answer["items"][0]
-    );
+    for (kind, key, _, change) in odd() {
+        let path = format!("/api/v1/{kind}s/{key}");
+        let read = api.get(&path).await.expect(200).json();
+        api.put(&path, &read).await.expect(200);
+        api.patch(&path, &change).await.expect(200);
+    }
 }
 
 #[tokio::test]

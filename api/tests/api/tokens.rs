@@ -1,6 +1,5 @@
 //! Tokens: what they may do, who sees them, and how they end.
 
-use muster_raft::Cluster;
 use muster_storage::Command;
 use muster_storage::model::{Identity, Session, Token};
 use serde_json::{Value, json};
@@ -302,49 +301,6 @@ async fn the_first_use_is_stored_and_later_ones_wait() {
     until("the first use of another token is stored", is_stored).await;
     assert_ne!(last_use(&api).await, first);
     assert_eq!(last_use(&other).await, first);
-}
-
-#[tokio::test]
-async fn before_finalize_only_plain_tokens_are_made() {
-    let api = Api::on(Cluster::solo_at(2).await);
-    api.post("/api/v1/users", &json!({"name": "eve", "password": "x"}))
-        .await
-        .expect(201);
-    let (eve, id) = create(
-        &api,
-        &format!("authorization: {}", basic("eve", "x")),
-        "eve",
-        json!({}),
-    )
-    .await;
-    api.by(
-        &eve,
-        "POST /uploads/announce",
-        json!({"files": [{"path": "a", "size": 1}]}),
-    )
-    .await
-    .expect(204);
-    assert!(ids(&api, &eve).await.contains(&id));
-    for (request, body) in [
-        (
-            "POST /users/eve/tokens",
-            json!({"ttl_secs": 60, "roles": ["viewer"]}),
-        ),
-        (
-            "POST /users/eve/tokens",
-            json!({"ttl_secs": 60, "name": "ci"}),
-        ),
-        (&format!("DELETE /tokens/{id}"), Value::Null),
-    ] {
-        assert!(
-            api.by(&eve, request, body)
-                .await
-                .problem(409)
-                .1
-                .contains("muster cluster finalize")
-        );
-    }
-    assert_eq!(status(&api, &eve, "DELETE /users/eve/tokens").await, 204);
 }
 
 #[tokio::test]

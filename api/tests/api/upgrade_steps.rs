@@ -2,6 +2,7 @@
 
 use muster_content::Catalog;
 use muster_raft::Cluster;
+use muster_storage::model::Content;
 use serde_json::json;
 
 use crate::common::Api;
@@ -31,22 +32,21 @@ async fn add_discovery(api: &Api, version: &str) {
     api.apply(&json!([medium])).await.expect(200);
 }
 
-/// Installs built-in packs as far as schema 8 can store them.
-async fn install_packs(api: &Api, names: &[&str]) {
+fn built_in(names: &[&str]) -> Vec<Content> {
     let catalog = Catalog::built_in().unwrap();
-    let mut packs = Vec::from_iter(names.iter().map(|name| catalog.get(name).cloned().unwrap()));
-    for pack in &mut packs {
-        pack.fit_schema_8();
-    }
+    Vec::from_iter(names.iter().map(|name| catalog.get(name).cloned().unwrap()))
+}
+
+async fn install_packs(api: &Api, packs: Vec<Content>) {
     let order = json!({"content": packs});
     api.post("/api/v1/apply/content", &order).await.expect(200);
 }
 
 #[tokio::test]
 async fn each_step_is_listed_until_it_is_taken() {
-    let api = Api::on(Cluster::solo_at(8).await);
-    upload_agent(&api, "muster/agent-arm64", "0.7.0").await;
-    add_discovery(&api, "0.7.0").await;
+    let api = Api::on(Cluster::solo_at(9).await);
+    upload_agent(&api, "muster/agent-arm64", "0.8.0").await;
+    add_discovery(&api, "0.8.0").await;
     let old_pack = json!({"kind": "content", "name": "discovery", "version": "0.1.0"});
     api.apply(&json!([old_pack])).await.expect(200);
     let mut expected = vec![
@@ -63,6 +63,27 @@ async fn each_step_is_listed_until_it_is_taken() {
     add_discovery(&api, env!("CARGO_PKG_VERSION")).await;
     expected.pop();
     assert_eq!(commands(&api).await, expected);
-    install_packs(&api, &["common", "discovery"]).await;
+    install_packs(&api, built_in(&["common", "discovery"])).await;
     assert_eq!(commands(&api).await, ["muster cluster finalize"]);
+}
+
+#[tokio::test]
+async fn a_pack_that_was_stored_without_some_fields_is_listed() {
+    let api = Api::new().await;
+    let mut packs = built_in(&["common"]);
+    for param in &mut packs[0].declares {
+        param.description = None;
+    }
+    install_packs(&api, packs).await;
+    assert_eq!(commands(&api).await, ["muster content upgrade"]);
+}
+
+#[tokio::test]
+async fn a_pack_below_the_minimum_is_named_while_nodes_are_left() {
+    let api = Api::new().await;
+    let old_pack = json!({"kind": "content", "name": "common", "version": "1.3.0"});
+    api.apply(&json!([old_pack])).await.expect(200);
+    let answer = api.get("/api/v1/cluster/upgrade?to=99.0.0").await;
+    let warnings = answer.expect(200).json()["warnings"].to_string();
+    assert!(warnings.contains("`common` 1.3.0"), "{warnings}");
 }

@@ -1,6 +1,5 @@
 //! The headers that a webhook adds to its requests.
 
-use muster_raft::Cluster;
 use muster_storage::model::Webhook;
 use serde_json::{Value, json};
 
@@ -203,13 +202,4 @@ async fn wrong_ones_are_refused_without_their_values() {
             );
         }
     }
-}
-
-#[tokio::test]
-async fn they_need_schema_7() {
-    let api = Api::on(Cluster::solo_at(6).await);
-    let with_headers = hook("localhost", Some(json!({"Authorization": TOKEN})));
-    let refused = api.put(HOOK, &with_headers).await;
-    assert!(refused.text.contains("finalize"), "{}", refused.text);
-    api.put(HOOK, &hook("localhost", None)).await.expect(201);
 }

@@ -1,7 +1,6 @@
 //! What people write, sent to the API as it is.
 
 use crate::common::Api;
-use muster_raft::Cluster;
 use muster_storage::Command;
 use muster_storage::command::PutMode;
 use muster_storage::model::{Mac, Object};
@@ -66,7 +65,7 @@ async fn macs_that_no_card_has_are_refused_where_they_are_new() {
         .await
         .expect(422);
 
-    // As 0.2.0 took it.
+    // As it was stored before the check came.
     let object: Object = serde_json::from_value(json!({"machine":
         {"name": "old", "macs": ["00:00:00:00:00:00"]}}))
     .unwrap();
@@ -240,72 +239,67 @@ async fn what_is_clear_is_read_and_the_rest_is_shown() {
 
 #[tokio::test]
 async fn all_that_others_have_is_listed() {
-    for schema in [2, 7, muster_storage::schema::CURRENT] {
-        let api = Api::on(Cluster::solo_at(schema).await);
-        let machine = |name: &str, macs: &[u8]| {
-            let macs = macs.iter().map(|mac| format!("52:54:00:00:00:{mac:02}"));
-            json!({"kind": "machine", "name": name, "macs": macs.collect::<Vec<_>>()})
-        };
-        let subnet = |name: &str, cidr: &str| json!({"kind": "subnet", "name": name, "cidr": cidr});
-        let known = json!([
-            machine("m1", &[1, 2]),
-            machine("m2", &[3]),
-            machine("m3", &[4]),
-            subnet("s1", "10.1.0.0/16"),
-            subnet("s2", "10.2.0.0/16")
-        ]);
-        api.apply(&known).await.expect(200);
-        let lock = json!({"reason": "mine"});
-        api.put("/api/v1/machines/m3/lock", &lock).await.expect(200);
-        let label = |mut machine: Value, revision: Value| {
-            machine["labels"] = json!({"a": "b"});
-            machine["revision"] = revision;
-            machine
-        };
-        let mut routed = subnet("s5", "10.5.0.0/16");
-        routed["routers"] = json!(["10.5.0.1"]);
-        let file = json!([
-            // Both cards of one that has another name now.
-            machine("n1", &[9, 1, 2]),
-            machine("n2", &[3]),
-            subnet("s3", "10.1.7.0/24"),
-            subnet("s4", "10.0.0.0/8"),
-            label(machine("m2", &[3]), json!(1)),
-            label(machine("m3", &[4]), json!(1)),
-            // Of what is in the file itself.
-            machine("n3", &[9]),
-            {"kind": "reservation", "address": "10.5.0.1", "machine": "n3"},
-            routed,
-            // What another one gives up is free.
-            machine("m1", &[1, 2]),
-        ]);
-        let refused = api.apply(&file).await.json();
-        let problems = refused["problems"].as_array().unwrap().iter();
-        let told: Vec<(u64, &str)> = problems
-            .map(|it| {
-                (
-                    it["index"].as_u64().unwrap(),
-                    it["field"].as_str().unwrap_or_default(),
-                )
-            })
-            .collect();
-        let mut expected = vec![
-            (0, "macs[1]"),
-            (0, "macs[2]"),
-            (1, "macs[0]"),
-            (2, "cidr"),
-            (3, "cidr"),
-            (3, "cidr"),
-            (4, "revision"),
-            (5, "revision"),
-            (5, ""),
-        ];
-        // From schema 8, an apply stores the reservation of a router's address, and warns.
-        if schema == 7 {
-            expected.push((7, "address"));
-        }
-        assert_eq!(told, expected, "{refused}");
-    }
+    let api = Api::new().await;
+    let machine = |name: &str, macs: &[u8]| {
+        let macs = macs.iter().map(|mac| format!("52:54:00:00:00:{mac:02}"));
+        json!({"kind": "machine", "name": name, "macs": macs.collect::<Vec<_>>()})
+    };
+    let subnet = |name: &str, cidr: &str| json!({"kind": "subnet", "name": name, "cidr": cidr});
+    let known = json!([
+        machine("m1", &[1, 2]),
+        machine("m2", &[3]),
+        machine("m3", &[4]),
+        subnet("s1", "10.1.0.0/16"),
+        subnet("s2", "10.2.0.0/16")
+    ]);
+    api.apply(&known).await.expect(200);
+    let lock = json!({"reason": "mine"});
+    api.put("/api/v1/machines/m3/lock", &lock).await.expect(200);
+    let label = |mut machine: Value, revision: Value| {
+        machine["labels"] = json!({"a": "b"});
+        machine["revision"] = revision;
+        machine
+    };
+    let mut routed = subnet("s5", "10.5.0.0/16");
+    routed["routers"] = json!(["10.5.0.1"]);
+    let file = json!([
+        // Both cards of one that has another name now.
+        machine("n1", &[9, 1, 2]),
+        machine("n2", &[3]),
+        subnet("s3", "10.1.7.0/24"),
+        subnet("s4", "10.0.0.0/8"),
+        label(machine("m2", &[3]), json!(1)),
+        label(machine("m3", &[4]), json!(1)),
+        // Of what is in the file itself.
+        machine("n3", &[9]),
+        {"kind": "reservation", "address": "10.5.0.1", "machine": "n3"},
+        routed,
+        // What another one gives up is free.
+        machine("m1", &[1, 2]),
+    ]);
+    let refused = api.apply(&file).await.json();
+    let problems = refused["problems"].as_array().unwrap().iter();
+    let told: Vec<(u64, &str)> = problems
+        .map(|it| {
+            (
+                it["index"].as_u64().unwrap(),
+                it["field"].as_str().unwrap_or_default(),
+            )
+        })
+        .collect();
+    let expected = [
+        (0, "macs[1]"),
+        (0, "macs[2]"),
+        (1, "macs[0]"),
+        (2, "cidr"),
+        (3, "cidr"),
+        (3, "cidr"),
+        (4, "revision"),
+        (5, "revision"),
+        (5, ""),
+    ];
+    // An apply stores the reservation of a router's address, and only warns.
+    assert_eq!(told, expected, "{refused}");
 }
 
 #[tokio::test]

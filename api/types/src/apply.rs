@@ -90,7 +90,7 @@ pub struct ContentOrder {
 }
 
 words! {
-    /// What an apply did to an object. A node of 0.2.0 says only whether it was `created`.
+    /// What an apply did to an object.
     pub enum Became { Changed = "changed", Created = "created", Unchanged = "unchanged", Deleted = "deleted", Kept = "kept" }
 }
 

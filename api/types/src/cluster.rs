@@ -96,7 +96,7 @@ endpoints! {
 queries! {
     /// Which upgrade.
     pub struct UpgradeQuery {
-        /// The version to upgrade to, such as `0.7.0` or `v0.7.0`. Default: the newest version that any node runs.
+        /// The version to upgrade to, such as `0.9.0` or `v0.9.0`. Default: the newest version that any node runs.
         pub to: Option<String>,
     }
 
@@ -454,7 +454,7 @@ answers! {
         /// The command that takes it.
         pub command: String = "muster cluster finalize",
         /// Why it is needed.
-        pub reason: String = "the cluster still uses schema 8",
+        pub reason: String = "the cluster still uses schema 9",
     }
 
     /// The end of an upgrade.
@@ -491,7 +491,7 @@ answers! {
         pub obstacles?: Vec<String> = ["node `n3` is not live"],
         /// Each node, machine and job that a rotation would lock out or wait for, also before it has begun.
         pub affected?: Vec<Obstacle>,
-        /// Whether keys are left that a newer one has replaced. Nodes of 0.7.0 do not say it, and drop none with the CA.
+        /// Whether keys are left that a newer one has replaced.
         pub has_old_keys?: Option<bool>,
         /// Whether a backup has the keys of the last rotation. Absent if no rotation is on record.
         pub backup?: Option<RotationBackup>,

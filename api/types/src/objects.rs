@@ -236,7 +236,7 @@ answers! {
         pub page: Page<Match>,
         /// With `count=true`: the matches on this page and all later ones.
         pub count?: Option<usize> = 12,
-        /// Set if `label` may mean other machines too.
+        /// Only from a node of 0.8.0: set if `label` may mean other machines too.
         pub warnings?: Vec<String> = ["`label` was read as a selector"],
     }
 

@@ -66,8 +66,7 @@ pub struct Announcement {
     /// The files.
     pub files: Vec<File>,
     /// Refuse them unless each live node has room for all of them.
-    #[serde(default, skip_serializing_if = "crate::values::is_default")]
-    #[schemars(!skip_serializing_if)] // Older nodes refuse the field.
+    #[serde(default)]
     pub everywhere: bool,
 }
 

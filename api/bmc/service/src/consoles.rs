@@ -194,7 +194,7 @@ impl Consoles {
                 .bmc
                 .as_deref()
                 .cloned()
-                .ok_or_else(|| machine.lacks_bmc(state))
+                .ok_or_else(|| machine.lacks_bmc())
         })?;
         let mut connections = self.connections.lock();
         if let Some((connection, needed_at)) = connections.get_mut(&id) {

@@ -11,8 +11,8 @@ use muster_raft::Cluster;
 use muster_site::prepare::{open_secret, seal_bmc_password};
 use muster_storage::command::PowerCommand;
 use muster_storage::model::{
-    Bmc, BmcCause, BmcProblem, ClientKey, Feature, KeptPassword, LeaseState, LoginOutcome, Mac,
-    Machine, Octets, Power, RefusedLogins,
+    Bmc, BmcCause, BmcProblem, ClientKey, KeptPassword, LeaseState, LoginOutcome, Mac, Machine,
+    Octets, Power, RefusedLogins,
 };
 use muster_storage::{NodeId, State};
 use parking_lot::Mutex;
@@ -197,11 +197,8 @@ async fn commit(cluster: &Cluster, command: PowerCommand) -> bool {
 }
 
 /// What the cluster must know of the logins of a session.
-pub(crate) fn outcome(cluster: &Cluster, session: &Session) -> Option<Box<LoginOutcome>> {
-    let outcome = session.target().logins().outcome(cluster.now());
-    cluster
-        .supports(Feature::KeptBmcPasswords)
-        .then(|| Box::new(outcome))
+pub(crate) fn outcome(cluster: &Cluster, session: &Session) -> Box<LoginOutcome> {
+    Box::new(session.target().logins().outcome(cluster.now()))
 }
 
 /// The password for a change. One that may have been sent before is sent again, so that a BMC never has a choice of three.

@@ -70,7 +70,7 @@ impl Findings {
     /// Only what became of the logins of a session.
     pub(crate) fn of_logins(cluster: &Cluster, session: &Session) -> Self {
         Self {
-            login: login::outcome(cluster, session),
+            login: Some(login::outcome(cluster, session)),
             ..Self::default()
         }
     }
@@ -95,7 +95,7 @@ impl Findings {
                 .unwrap_or_default(),
             state: status.map(|(status, at)| (status.state, *at)),
             identity: status
-                .map(|(status, _)| identity_to_report(cluster, machine.uuid, &status.identity))
+                .map(|(status, _)| status.identity.clone())
                 .unwrap_or_default(),
             problem: match self.problem {
                 None if status.is_none() && machine.driver().is_none() => stored(),
@@ -234,7 +234,7 @@ async fn read_session(
         Ok(status) => findings.status = Some((status, at)),
         Err(problem) => findings.problem = Some(problem),
     }
-    findings.login = login::outcome(cluster, session);
+    findings.login = Some(login::outcome(cluster, session));
     if let Some((status, _)) = &findings.status
         && check_identity(cluster, machine.uuid, &status.identity).is_ok()
     {
@@ -272,11 +272,6 @@ pub(crate) async fn learn_macs(cluster: &Cluster, machine: &Machine, session: &m
 /// It is an error if another BMC answers than the recorded one.
 fn check_identity(cluster: &Cluster, machine: Uuid, found: &BmcIdentity) -> Result<(), BmcProblem> {
     cluster.read(|state| state.power_or_blank(machine).check_identity(found))
-}
-
-/// See [`State::identity_to_report`].
-pub fn identity_to_report(cluster: &Cluster, machine: Uuid, found: &BmcIdentity) -> BmcIdentity {
-    cluster.read(|state| state.identity_to_report(machine, found))
 }
 
 /// Writes those of the readings that say something new. If that fails, the next reading is new too.

@@ -27,16 +27,15 @@ pub(crate) async fn clean_up(
 ) -> Option<Ending> {
     let mut work = Work::for_cleanup(controller, fence, power, cleanup);
     let mut outcomes = Outcomes::default();
-    let is_in_doubt = was_unanswered(power, cleanup);
     if !cleanup.bios.is_empty() {
-        if is_in_doubt {
+        if cleanup.is_in_doubt {
             // If the BMC cannot be read, the withdrawal says so.
             let _ = work.await_late_bios(&cleanup.bios).await;
         }
         outcomes.add(work.withdraw_bios(&cleanup.bios).await)?;
     }
     if cleanup.raid {
-        outcomes.add(work.withdraw_raid(is_in_doubt).await)?;
+        outcomes.add(work.withdraw_raid(cleanup.is_in_doubt).await)?;
     }
     let may_apply_settings = outcomes.has_failure;
     if cleanup.media {
@@ -49,16 +48,6 @@ pub(crate) async fn clean_up(
         return work.end_cleanup(&outcomes);
     }
     work.finish_cleanup(cleanup, outcomes).await
-}
-
-/// Before schema 9, only the action itself tells this.
-fn was_unanswered(power: &Power, cleanup: &Cleanup) -> bool {
-    let order = power
-        .order
-        .as_ref()
-        .filter(|order| order.order == cleanup.order);
-    cleanup.is_in_doubt
-        || !cleanup.has_failed && order.is_some_and(|order| order.may_be_unanswered())
 }
 
 /// How the parts of a clean-up have ended.

@@ -18,7 +18,7 @@ const TEXT_MAX: usize = 64 << 10;
 /// The most memory of a pattern, in bytes.
 const PATTERN_MAX: usize = 256 << 10;
 
-/// The variable with the publisher's URL. It is not a field, because Muster 0.6.0 refuses rules with unknown fields.
+/// The variable with the publisher's URL.
 const DOWNLOAD_SITE: &str = "download_site";
 
 /// The rules of one system on one architecture, with all variables filled in.

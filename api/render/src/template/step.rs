@@ -7,9 +7,7 @@ use std::sync::Arc;
 use muster_raft::{Keyring, Purpose};
 use muster_storage::State;
 use muster_storage::access::Rights;
-use muster_storage::model::{
-    self, HIDDEN, Machine, ObjectKind, Output, OutputValue, Run, Selector, Task,
-};
+use muster_storage::model::{self, HIDDEN, Machine, ObjectKind, Output, OutputValue, Run, Task};
 use muster_storage::state::{Kept, Owner, ParamValue};
 use serde_json::{Map, Value, json};
 use uuid::Uuid;
@@ -400,8 +398,7 @@ impl JobView<'_> {
         let mut count = 0;
         for (name, written) in &task.groups {
             let filled = self.others.state.fill_in(written, job, run.step, machine);
-            let selector =
-                filled.and_then(|text| Selector::of_workflow(&text, job.selector_syntax()));
+            let selector = filled.and_then(|text| self.others.state.selector_of_job(job, &text));
             let selector = selector.map_err(|why| format!("group `{name}`: {why}"))?;
             let selected = self.others.selected(&selector).into_iter();
             count += selected.len();

@@ -59,17 +59,6 @@ pub fn tags(text: &str) -> Vec<Tag<'_>> {
     found
 }
 
-/// Whether the code of a text calls a function of this name.
-pub fn calls(text: &str, function: &str) -> bool {
-    tags(text).iter().any(|tag| {
-        tag.text.match_indices(function).any(|(start, name)| {
-            let before = &tag.text[..start];
-            let after = &tag.text[start + name.len()..];
-            !before.ends_with(is_in_word) && after.trim_start().starts_with('(')
-        })
-    })
-}
-
 /// The names in `ROOT.NAME` and `ROOT["NAME"]`.
 pub fn fields_of<'a>(root: &'static str, text: &'a str) -> impl Iterator<Item = &'a str> {
     text.split(root).skip(1).filter_map(first_field)
@@ -106,24 +95,4 @@ fn end_of(tag: &str, close: &str) -> usize {
         }
     }
     tag.len()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::calls;
-
-    #[test]
-    fn a_call_is_found_in_any_form_but_only_in_code() {
-        for (text, is_call) in [
-            ("{{ artifact(path='a').url }}", true),
-            ("{% set f = artifact(optional=true, path='a') %}", true),
-            ("{{artifact (\n  path='a')}}", true),
-            ("artifact(path='a')", false),
-            ("{# {{ artifact(path='a') }} #}", false),
-            ("{% raw %}{{ artifact(path='a') }}{% endraw %}", false),
-            ("{{ my_artifact(path='a') }} {{ it.artifact }}", false),
-        ] {
-            assert_eq!(calls(text, "artifact"), is_call, "{text}");
-        }
-    }
 }

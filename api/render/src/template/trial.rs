@@ -442,7 +442,7 @@ impl Tried {
         self.failures.len() > before
     }
 
-    /// Adds what the node's own checks have found. The checks of a pack repeat some of it, for older nodes.
+    /// Adds what the node's own checks have found. The checks of a pack may repeat some of it.
     pub fn add_findings(&mut self, machine: &str, findings: InstallFindings) {
         for error in findings.errors {
             if self

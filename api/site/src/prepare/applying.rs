@@ -11,7 +11,7 @@ use muster_storage::command::PutMode;
 use muster_storage::model::{
     Applied, AppliedBootenv, AppliedFields, LOCAL, Object, ObjectKind, Record, SetName, Settings,
 };
-use muster_storage::{Command, Feature, Revision, State};
+use muster_storage::{Command, Revision, State};
 use muster_types::apply::{AppliedObject, Became};
 use muster_types::headers::Files;
 use muster_types::{Code, Problem};
@@ -43,14 +43,12 @@ pub struct Applying {
     file: Fields,
     /// The name of the file, if the client has said it.
     file_name: Option<String>,
-    /// Whether the cluster can remember that name.
-    remembers_name: bool,
     known: Option<Arc<Record<Object>>>,
     set: SetName,
     last: Option<Arc<Applied>>,
     /// What other sets have written into it.
     others: Vec<Arc<Applied>>,
-    /// Whether the cluster remembers what is applied.
+    /// Whether the set remembers what is applied. It does not for a change by hand.
     remembers: bool,
     /// Whether it was read from the cluster and edited. Then it has a revision.
     was_read: bool,
@@ -116,7 +114,7 @@ impl Applying {
                 .is_none_or(|it| rights.may(verb, &Target::object(state, &it.object)))
         };
         let reads_secrets = may(Verb::Secrets);
-        let is_limited = is_partial || state.supports(Feature::Roles) && !may(Verb::Write);
+        let is_limited = is_partial || !may(Verb::Write);
         // Then the file is a patch. It takes nothing back, and is not remembered.
         let last = state
             .applied(kind, &key, set)
@@ -157,12 +155,11 @@ impl Applying {
             }),
             file,
             file_name: None,
-            remembers_name: state.supports(Feature::AppliedFileNames),
             known,
             set: set.clone(),
             last,
             others: if is_by_hand { Vec::new() } else { others },
-            remembers: state.supports(Feature::AppliedFields) && !is_by_hand,
+            remembers: !is_by_hand,
             was_read: read_at.is_some(),
             is_limited,
             reads_secrets,
@@ -192,7 +189,7 @@ impl Applying {
             return self.last.as_ref()?.file.clone();
         }
         let name = self.file_name.clone();
-        name.filter(|name| self.remembers_name && name != Files::NAMELESS)
+        name.filter(|name| name != Files::NAMELESS)
     }
 
     /// Says which of the fields that are taken back another file of this set has set. If the name of the last file is

@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use muster_input::options;
-use muster_render::template::{Sources, TEMPLATE_MAX, TEMPLATES_MAX, calls};
+use muster_render::template::{Sources, TEMPLATE_MAX, TEMPLATES_MAX};
+use muster_storage::State;
 use muster_storage::model::{Listed as _, Object, Param};
-use muster_storage::{Feature, State};
 use muster_types::Problem;
 use serde_json::Value;
 
@@ -47,16 +47,14 @@ pub fn check_all(
         .into_iter()
         .filter_map(|name| Some((name.clone(), state.param(name)?.clone())))
         .collect();
+    let stored = ratcheting::Stored::of(state, objects);
     let mut found = ratcheting::check(state, objects);
     found.extend(newer_params::check(state, objects));
     found.extend(size::check(state, objects));
-    if !state.supports(Feature::ArtifactFunction) {
-        found.extend(each(objects, refuse_artifact_calls));
-    }
     move |objects| {
         let objects = &*unpacked(objects);
         found.extend(check_templates(&sources, objects));
-        found.extend(check_params(declared, objects));
+        found.extend(check_params(declared, &stored, objects));
         for (index, _) in &mut found {
             *index = origins.get(*index).copied().unwrap_or_default();
         }
@@ -64,17 +62,13 @@ pub fn check_all(
     }
 }
 
-/// Older nodes could not compile such a text.
-fn refuse_artifact_calls(object: &Object) -> Vec<Result<(), Problem>> {
-    let (field, text) = match object {
-        Object::Template(template) => ("contents", &template.contents),
-        Object::Task(task) => ("script", &task.script),
-        Object::Bootenv(bootenv) => ("kernel_args", &bootenv.kernel_args),
-        _ => return Vec::new(),
-    };
-    let why = "`artifact` needs schema 6; upgrade all nodes, then run `muster cluster finalize`";
-    let is_called = calls(text, "artifact");
-    Vec::from_iter(is_called.then(|| Err(Problem::invalid(field, why))))
+/// All unencrypted values of params in an object, each with its field and the name of its param.
+fn param_values(object: &Object) -> Vec<(String, &String, &Value)> {
+    let own = object.params().into_iter().flat_map(|params| params.plain);
+    let own = own.map(|(name, value)| (format!("params.{name}"), name, value));
+    let default = Param::of(object)
+        .and_then(|param| Some(("default".to_owned(), &param.name, param.default.as_ref()?)));
+    own.chain(default).chain(step_params(object)).collect()
 }
 
 /// The params of the steps of a workflow, each with its field and its value.
@@ -210,7 +204,11 @@ fn check_sizes<'a>(
     Ok(())
 }
 
-fn check_params(mut declared: BTreeMap<String, Param>, objects: &[Object]) -> Vec<Found> {
+fn check_params(
+    mut declared: BTreeMap<String, Param>,
+    stored: &ratcheting::Stored,
+    objects: &[Object],
+) -> Vec<Found> {
     let written = objects.iter().filter_map(Param::of);
     declared.extend(written.map(|param| (param.name.clone(), param.clone())));
     let (schemas, invalid) = Schemas::of(declared.values());
@@ -225,16 +223,15 @@ fn check_params(mut declared: BTreeMap<String, Param>, objects: &[Object]) -> Ve
     });
     let mut found: Vec<Found> = invalid.collect();
     found.extend(each(objects, |object| {
-        let mut unfit = schemas.unfit(object);
-        if let Object::Param(param) = object
-            && let Some(default) = &param.default
-        {
-            unfit.extend(schemas.check("default", &param.name, default).err());
-        }
-        for (field, name, value) in step_params(object) {
-            unfit.extend(schemas.check(&field, name, value).err());
-        }
-        let problems = unfit.into_iter();
+        let known = stored.version_of(object).into_iter().flat_map(param_values);
+        let known = BTreeMap::from_iter(known.map(|(field, _, value)| (field, value)));
+        let new = param_values(object)
+            .into_iter()
+            .filter(|(field, name, value)| {
+                stored.gets_new_schema(name) || known.get(field) != Some(value)
+            });
+        let problems =
+            new.filter_map(|(field, name, value)| schemas.check(&field, name, value).err());
         let place = |why| format!("{why} (in {} `{}`)", object.kind(), object.key());
         problems
             .map(|(field, why)| Err(Problem::invalid(&field, place(why))))

@@ -4,9 +4,9 @@ use std::net::Ipv4Addr;
 
 use muster_input::options::boot::{BOOT_FILE, SERVER_NAME};
 use muster_input::options::{self, Written};
+use muster_storage::State;
 use muster_storage::model::{Class, LeaseState, Object, Subnet, SubnetMode};
 use muster_storage::state::addresses_in;
-use muster_storage::{Feature, State};
 
 /// The option for routers.
 const ROUTER: u8 = 3;
@@ -14,15 +14,10 @@ const ROUTER: u8 = 3;
 const VENDOR_OPTIONS: u8 = 43;
 
 /// Warnings about `object`, which is stored or about to be.
-pub(super) fn warnings(state: &State, object: &Object) -> Vec<String> {
+pub(super) fn warnings(_: &State, object: &Object) -> Vec<String> {
     let mut warnings = Vec::new();
     let written = options::written(object);
     for (place, key, value) in &written {
-        if !state.supports(Feature::IscOptionNames) && options::is_of_isc_alone(key) {
-            warnings.push(format!(
-                "{place}.{key}: nodes of 0.3.0 do not know this name, and leave the option out; use its number until the upgrade is finished"
-            ));
-        }
         if is_host_name_option(key) && !value.is_empty() && !may_be_host_name(value) {
             let name = format!("`{value}` is not a valid host name");
             warnings.push(format!("{place}.{key}: {name}, so clients do not get it"));
@@ -159,14 +154,6 @@ fn may_be_host_name(value: &str) -> bool {
     options::is_template(value) || options::is_host_name(value)
 }
 
-/// Since schema 3 clients do not get the addresses of the site itself. This applies once the schema is raised.
-fn from_when(state: &State) -> &'static str {
-    match state.schema() {
-        ..3 => " once the upgrade is finished (`muster cluster finalize`)",
-        _ => "",
-    }
-}
-
 /// Fields that have no effect, because an option sets the same thing.
 fn said_twice(subnet: &Subnet) -> Vec<String> {
     let fields = [
@@ -223,15 +210,13 @@ fn in_use(state: &State, subnet: &Subnet, written: &[Written<'_>]) -> Vec<String
         let lease = &state.lease(address)?.object;
         (lease.state == LeaseState::Bound).then(|| lease.client.to_string())
     };
-    let when = from_when(state);
     let routers = subnet.routers.iter().filter_map(|address| {
         if state.is_reserved(*address) {
-            let why = "is reserved for a client, which will no longer get it";
-            return Some(format!("routers: {address} {why}{when}"));
+            return Some(format!("routers: {address} is reserved for a client, which will no longer get it"));
         }
         let client = leased_to(*address)?;
         Some(format!(
-            "routers: {address} is leased to {client}, which gets another address at its next request{when}"
+            "routers: {address} is leased to {client}, which gets another address at its next request"
         ))
     });
     let servers = servers(subnet, written)

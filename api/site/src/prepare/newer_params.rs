@@ -1,5 +1,5 @@
-//! The params that this version knows, but the installed content packs are too old to declare. A value of one would have no
-//! effect, or be a secret in plain text.
+//! The secret params and the storage layout, where an installed content pack is too old to declare them. A value would be
+//! stored in plain text, or be ignored by an install that erases disks.
 
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
@@ -12,45 +12,32 @@ use muster_types::Problem;
 
 use super::check::Found;
 
-/// A param of this version's content packs.
-struct BuiltInParam {
-    /// Only the name and the version of its pack.
-    pack: Content,
-    is_secure: bool,
-    is_layout: bool,
-}
-
-static BUILT_IN: LazyLock<BTreeMap<String, BuiltInParam>> = LazyLock::new(|| {
-    let catalog = Catalog::built_in().unwrap_or_default();
+/// Each such param, with the name and the version of the built-in pack that declares it.
+static GUARDED: LazyLock<BTreeMap<String, Content>> = LazyLock::new(|| {
     let mut params = BTreeMap::new();
-    for pack in catalog.iter() {
-        for param in &pack.declares {
-            let (name, version) = (pack.name.clone(), pack.version.clone());
-            let built_in = BuiltInParam {
-                pack: Content {
-                    name,
-                    version,
-                    ..Content::default()
-                },
-                is_secure: param.secure,
-                is_layout: param.name == INSTALL_STORAGE,
+    for pack in Catalog::built_in().unwrap_or_default().iter() {
+        let declared = pack.declares.iter();
+        for param in declared.filter(|param| param.secure || param.name == INSTALL_STORAGE) {
+            let release = Content {
+                name: pack.name.clone(),
+                version: pack.version.clone(),
+                ..Content::default()
             };
-            params.insert(param.name.clone(), built_in);
+            params.insert(param.name.clone(), release);
         }
     }
     params
 });
 
-/// The built-in param with this name, and the installed pack that would declare it if it were upgraded.
-fn outdated_pack<'a>(state: &'a State, name: &str) -> Option<(&'static BuiltInParam, &'a Content)> {
+/// The installed pack that would declare such a param if it were upgraded.
+fn outdated_pack<'a>(state: &'a State, name: &str) -> Option<&'a Content> {
     if state.param(name).is_some() || state.all::<Content>().next().is_none() {
         return None;
     }
-    let built_in = BUILT_IN.get(name)?;
-    let installed = state.get::<Content>(&built_in.pack.name)?;
-    let is_left_to_site =
-        installed.uses_param(name) || installed.renamed.contains_key(&format!("param/{name}"));
-    (age(installed, &built_in.pack).is_lt() && !is_left_to_site).then_some((built_in, installed))
+    let built_in = GUARDED.get(name)?;
+    let installed = state.get::<Content>(&built_in.name)?;
+    let is_left_to_site = installed.renamed_param(name).is_some();
+    (age(installed, built_in).is_lt() && !is_left_to_site).then_some(installed)
 }
 
 fn advice(pack: &Content) -> String {
@@ -61,13 +48,10 @@ fn advice(pack: &Content) -> String {
     )
 }
 
-/// Refuses the first value of such a param if it could cost a secret or a disk. A site that has values already may mean
-/// something else by the name.
+/// Refuses the first value of such a param. A site that has values already may mean something else by the name.
 pub fn check_param_is_current(state: &State, name: &str) -> Result<(), Problem> {
     match outdated_pack(state, name) {
-        Some((param, pack))
-            if (param.is_secure || param.is_layout) && state.holders(name).next().is_none() =>
-        {
+        Some(pack) if state.holders(name).next().is_none() => {
             Err(Problem::invalid(&format!("params.{name}"), advice(pack)))
         }
         _ => Ok(()),
@@ -105,11 +89,10 @@ pub(super) fn warnings(state: &State, object: &Object) -> Vec<String> {
         .into_iter()
         .flat_map(|params| params.plain.keys());
     let warning = |name: &String| {
-        let (param, pack) = outdated_pack(state, name)?;
-        let effect = if param.is_secure {
-            "it is stored unencrypted"
-        } else {
-            "it may have no effect"
+        let pack = outdated_pack(state, name)?;
+        let effect = match name == INSTALL_STORAGE {
+            true => "it has no effect",
+            false => "it is stored unencrypted",
         };
         Some(format!("params.{name}: {effect}, because {}", advice(pack)))
     };

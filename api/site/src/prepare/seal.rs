@@ -9,8 +9,8 @@ use muster_input::{missing_secret, no_value};
 use muster_raft::{Cluster, Keyring, Purpose};
 use muster_storage::access::{Rights, Target, Verb};
 use muster_storage::model::{
-    BIOS_PARAM, Bmc, Feature, HIDDEN, KeptPassword, Listed as _, Machine, MachineClaim, Object,
-    ObjectKind, ParamsMut, Record, Sealed, Webhook, bios_passwords, is_bios_password,
+    BIOS_PARAM, Bmc, HIDDEN, KeptPassword, Listed as _, Machine, MachineClaim, Object, ObjectKind,
+    ParamsMut, Record, Sealed, Webhook, bios_passwords, is_bios_password,
 };
 use muster_storage::state::{Kept, Owner, value_in};
 use muster_storage::{Command, State, command::PutMode};
@@ -223,7 +223,7 @@ fn seal_object(
     Ok(())
 }
 
-/// Settings that an older version has stored stay as they are until they change. Otherwise a write of another field
+/// Settings that are stored in plain text stay as they are until they change. Otherwise a write of another field
 /// would need the permission for them, and an unchanged file would not apply to a locked machine.
 fn gets_bios_passwords(state: &State, object: &Object) -> bool {
     let stored = || {
@@ -232,10 +232,9 @@ fn gets_bios_passwords(state: &State, object: &Object) -> bool {
             BIOS_PARAM,
         )
     };
-    state.supports(Feature::BiosPasswords)
-        && object
-            .params()
-            .is_some_and(|params| !plain_bios_passwords(params.plain).is_empty())
+    object
+        .params()
+        .is_some_and(|params| !plain_bios_passwords(params.plain).is_empty())
         && value_in(object, BIOS_PARAM) != stored()
 }
 

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use muster_render::template::Sources;
 use muster_storage::State;
-use muster_storage::model::{Job, Object, ObjectKind, Template, Workflow, outputs_in};
+use muster_storage::model::{Job, Object, Template, Workflow, outputs_in};
 use muster_storage::state::Plan;
 
 /// Warnings about a workflow that is written.
@@ -18,10 +18,6 @@ pub fn warnings(_: &State, object: &Object) -> Vec<String> {
 /// Warnings about the steps of an order.
 pub fn step_warnings(state: &State, plan: &Plan) -> Vec<String> {
     let mut all = unwritten_outputs(state, &plan.job);
-    // It has those of the workflows in it.
-    if let Some(record) = state.object(ObjectKind::Workflow, &plan.job.name) {
-        all.extend(super::changed_rules::warnings(state, &record.object));
-    }
     for name in &plan.workflows {
         let texts = state.get::<Workflow>(name).map(unfilled_params);
         all.extend(

@@ -15,9 +15,7 @@ use muster_types::fields;
 
 use super::param_typos::ParamTypos;
 use super::size::too_large;
-use super::{
-    bootenv, changed_rules, dhcp, install_params, newer_params, ratcheting, records, steps,
-};
+use super::{bootenv, dhcp, install_params, newer_params, ratcheting, records, steps};
 use crate::visible;
 
 /// How many warnings one answer includes.
@@ -141,8 +139,6 @@ fn of_each<'a>(
     let reads_names = visible::site(rights) && visible::all(rights, ObjectKind::Zone);
     let mut meant = Meant::new();
     let mut typos = ParamTypos::new(rights, state);
-    let reads_steps =
-        visible::all(rights, ObjectKind::Task) && visible::all(rights, ObjectKind::Workflow);
     let of_one = |object: &Object| {
         let mut texts = names_nothing(rights, state, object, &mut meant);
         texts.extend(stops_webhooks(rights, state, object));
@@ -154,9 +150,6 @@ fn of_each<'a>(
             && visible::field(rights, &Target::machine(machine), fields::IN_USE)
         {
             texts.extend(state.pending_loss_of_purpose(machine));
-        }
-        if reads_steps {
-            texts.extend(changed_rules::warnings(state, object));
         }
         if reads_names {
             texts.extend(state.name_warnings(object));

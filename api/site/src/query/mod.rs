@@ -4,7 +4,6 @@
 
 mod condition;
 mod field;
-mod literal_label;
 mod order;
 mod parse;
 mod pattern;
@@ -14,7 +13,6 @@ mod scan;
 
 pub use condition::Condition;
 pub use field::Field;
-pub use literal_label::{LabelDoubt, Selection};
 pub use order::{Order, Rank};
 pub use rights::require;
 pub use row::{Item, Reader};

@@ -52,15 +52,10 @@ impl Condition {
     }
 
     fn of_labels(resource: Resource, selector: &str) -> Result<Self, Problem> {
-        Self::parse(resource, "label", &Self::text_of_labels(selector)?)
-    }
-
-    /// A selector of labels as the parameter `where` takes it.
-    pub(super) fn text_of_labels(selector: &str) -> Result<String, Problem> {
         let selector =
             Selector::parse(selector).map_err(|why| Problem::of_parameter("label", &why))?;
         let terms: Vec<String> = selector.terms().iter().map(term_condition).collect();
-        Ok(format!("({})", terms.join(") and (")))
+        Self::parse(resource, "label", &format!("({})", terms.join(") and (")))
     }
 
     /// A single alternative stands for itself, so that a search can use its index.
@@ -71,7 +66,7 @@ impl Condition {
         }
     }
 
-    pub(super) fn negated(self) -> Self {
+    fn negated(self) -> Self {
         Self::Not(Box::new(self))
     }
 }

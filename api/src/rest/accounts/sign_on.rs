@@ -15,7 +15,6 @@ use axum::{Form, Json, Router};
 use muster_client::oidc::flow::{Flow, random};
 use muster_input::read;
 use muster_site::cluster_error::OrProblem as _;
-use muster_storage::Feature;
 use muster_storage::journal::Origin;
 use muster_storage::model::Provider;
 use muster_types::access::{
@@ -80,19 +79,10 @@ async fn take_turns(
 }
 
 async fn providers(State(app): State<Shared>) -> Result<Json<SignOnOffers>, Problem> {
-    let offers = |state: &muster_storage::State| match state.supports(Feature::Roles) {
-        true => Ok(state
-            .all::<Provider>()
-            .cloned()
-            .map(Into::into)
-            .collect::<Vec<_>>()),
-        false => Err(Problem::new(
-            Code::Conflict,
-            "SSO needs a newer schema; run `muster cluster finalize`",
-        )),
-    };
+    let offers =
+        |state: &muster_storage::State| state.all::<Provider>().cloned().map(Into::into).collect();
     // Without a quorum the sign-on would fail only after the person has been to the provider.
-    let items = app.cluster.read_linear(offers).await.or_problem()??;
+    let items = app.cluster.read_linear(offers).await.or_problem()?;
     Ok(Json(SignOnOffers { items, next: None }))
 }
 

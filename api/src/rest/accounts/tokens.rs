@@ -5,7 +5,7 @@ use axum::extract::State;
 use axum::http::{StatusCode, header};
 use muster_storage::access::{Scope, Target, Verb};
 use muster_storage::model::{ObjectKind, Session, Token};
-use muster_storage::{Command, Feature, State as Remembered};
+use muster_storage::{Command, State as Remembered};
 use muster_types::access::{
     self as api, NewToken, SessionKind, TOKEN_TTL_SECS_MAX, TokenInfo, TokenQuery,
 };
@@ -63,13 +63,9 @@ async fn create(
         roles,
         ..Token::default()
     };
-    if app.cluster.supports(Feature::Roles) {
-        app.cluster
-            .read(|state| check_count(state, &caller.access, &token))?;
-        join_session(&app, &caller.access, &mut token);
-    } else if token.name.is_some() || token.roles.is_some() {
-        return Err(not_finalized("tokens cannot have a name or roles"));
-    }
+    app.cluster
+        .read(|state| check_count(state, &caller.access, &token))?;
+    join_session(&app, &caller.access, &mut token);
     let answer = api::Token {
         token: secret,
         id: token.id(),
@@ -168,9 +164,6 @@ async fn revoke(
     AuthenticatedCaller(caller): AuthenticatedCaller,
     Key(id): Key,
 ) -> Result<StatusCode, Problem> {
-    if !app.cluster.supports(Feature::Roles) {
-        return Err(not_finalized("tokens cannot be revoked one by one"));
-    }
     let found = app.cluster.read(|state| {
         state
             .token_with_id(&id)
@@ -209,13 +202,6 @@ async fn revoke_all(
     }
     write(&app, caller, None, Command::RevokeTokens { user }).await?;
     Ok(DONE)
-}
-
-fn not_finalized(what: &str) -> Problem {
-    Problem::new(
-        Code::Conflict,
-        format!("{what} until the upgrade is finished; run `muster cluster finalize`"),
-    )
 }
 
 /// Whether a token is there for the sender. One with roles of its own does not see its user's other tokens.

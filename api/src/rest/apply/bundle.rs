@@ -102,11 +102,6 @@ async fn apply(
         );
         return Err(Problem::new(Code::Invalid, detail));
     }
-    if options.prune || !set.is_default() {
-        // An older schema would write the objects, but remember no set.
-        let of_sets = Command::ForgetSet { set: set.clone() };
-        app.cluster.read(|state| state.check_needs(&of_sets))?;
-    }
     let has_many =
         |state: &muster_storage::State| state.all_applied().nth(Command::MANY_MAX).is_some();
     let is_large = items.len() > Command::MANY_MAX || options.prune && app.cluster.read(has_many);
@@ -419,8 +414,8 @@ impl Bundle<'_> {
             all.sort_by_cached_key(|(_, object)| (turn(object), takes_over_mac(state, object)));
         });
         let guards = self.add_writes(all, &digests, &mut prepared);
-        // All conditions come first, so that none fails because of our own writes. Since schema 3 each write has its
-        // own condition. Before that, the largest bundles have no room for conditions.
+        // All conditions come first, so that none fails because of our own writes. Only changes by hand need one
+        // beside their write, and the largest bundles have no room for these.
         if guards.len() + before.len() + prepared.writes.len() <= Command::MANY_MAX {
             prepared.first.extend(guards);
         }

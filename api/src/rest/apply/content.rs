@@ -15,7 +15,6 @@ use muster_types::apply::{self as api, ChangedText, ContentOrder, ContentResult}
 use muster_types::{Problem, ProblemReason};
 
 use super::upgrade_trial;
-use crate::compat::remove_newer_fields;
 use crate::rest::handlers::Handlers;
 use crate::rest::request::body::Document;
 use crate::rest::request::extract::Forced;
@@ -34,13 +33,7 @@ async fn install(
     Forced(force): Forced,
     body: Document<ContentOrder>,
 ) -> Result<Json<ContentResult>, Problem> {
-    let ContentOrder { mut content } = body.parse()?;
-    let schema = app.cluster.read(State::schema);
-    let left_out = Vec::from_iter(
-        content
-            .iter_mut()
-            .flat_map(|pack| remove_newer_fields(pack, schema)),
-    );
+    let ContentOrder { content } = body.parse()?;
     let mut objects: Vec<_> = content
         .into_iter()
         .map(|it| Object::Content(it.into()))
@@ -83,7 +76,7 @@ async fn install(
         .told
         .warnings
         .get_or_insert_default()
-        .extend([left_out, regressions].concat());
+        .extend(regressions);
     answer.told.trial = report.map(|it| it.trial());
     answer.revision = app.cluster.read(State::revision).0;
     Ok(Json(answer))

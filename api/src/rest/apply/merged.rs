@@ -3,7 +3,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use muster_input::Draft;
-use muster_site::compat;
 use muster_site::prepare::Applying;
 use muster_storage::State;
 use muster_storage::access::Rights;
@@ -21,10 +20,7 @@ pub fn merged(
     set: &SetName,
     drafts: Vec<Draft>,
 ) -> Vec<Result<(Applying, Draft), Problem>> {
-    let merge = |mut draft: Draft| {
-        compat::complete(state, &mut draft);
-        Applying::new(rights, state, set, draft)
-    };
+    let merge = |draft| Applying::new(rights, state, set, draft);
     let mut all: Vec<_> = drafts.into_iter().map(merge).collect();
     let good = all.iter_mut().flatten().map(|(_, draft)| draft);
     let machines = name_machines(state, good.collect());

@@ -7,10 +7,10 @@ use axum::extract::State;
 use muster_site::prepare::Digests;
 use muster_site::query::{Condition, Item, Order, Scan};
 use muster_site::visible;
+use muster_storage::Command;
 use muster_storage::access::{Rights, Scope};
 use muster_storage::command::{ClaimCommand, ClaimOrder};
 use muster_storage::model::{ClaimCreation, Object, ObjectKind, Pooled};
-use muster_storage::{Command, Feature};
 use muster_types::claims::{self as api, Claim, ClaimsQuery, NewClaim};
 use muster_types::fields::HARDWARE;
 use muster_types::query::Force;
@@ -70,7 +70,6 @@ async fn claim(
     if !caller.repeats(&app) {
         warnings.extend(try_out(&app, &caller, &order, &values, force).await?);
     }
-    let order = app.cluster.read(|state| storable(state, order));
     let written = write(&app, caller.clone(), None, command(&order)).await;
     written.map_err(|problem| explained(&order, problem))?;
     let shown = held(&app, &caller, &order.holder, &order.pool)?;
@@ -118,16 +117,6 @@ fn creation(app: &App, id: Uuid, new: &NewClaim, values: &Values) -> ClaimCreati
     ClaimCreation {
         id,
         inputs: digest.map_or(0, |digest| digest(&new.holder, &asked)),
-    }
-}
-
-/// Older schemas have no room for a creation. It is checked before the write, and its claim counts as finished.
-fn storable(state: &muster_storage::State, order: ClaimOrder) -> ClaimOrder {
-    ClaimOrder {
-        creation: order
-            .creation
-            .filter(|_| state.supports(Feature::MachineUses)),
-        ..order
     }
 }
 
@@ -200,7 +189,7 @@ async fn try_out(
 ) -> Result<Vec<String>, Problem> {
     let rights = caller.rights();
     let chosen = app.cluster.read(|state| {
-        let needs = state.check_needs(&command(&storable(state, order.clone())));
+        let needs = state.check_needs(&command(order));
         needs.map_err(|it| Problem::new(Code::Conflict, it.to_string()))?;
         let chosen = state.choose(order, &caller.access.actor);
         chosen.map_err(

@@ -4,7 +4,6 @@ use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
 use muster_site::ca_rotation;
-use muster_storage::Feature;
 use muster_storage::model::Sha256;
 use muster_types::cluster::{self as api, CaRotation, CaRotationEnd, Nothing};
 use muster_types::{Code, Problem};
@@ -80,13 +79,11 @@ async fn check_obstacles(app: &App, caller: &Caller) -> Result<(), Problem> {
     Err(Problem::new(Code::Conflict, detail))
 }
 
-/// The newest key, if the older ones are to go with the old CA. Before schema 9, a job can hold them.
+/// The newest key, if the older ones are to go with the old CA.
 fn key_to_keep(state: &muster_storage::State, next_ca: Sha256) -> Option<u32> {
     let cluster = state.cluster()?;
     let newest = cluster.keyring.last()?.id;
-    let is_held =
-        !state.supports(Feature::ResealedJobs) && state.job_secrets_below(newest).next().is_some();
-    (cluster.next_ca_sha256() == Some(next_ca) && !is_held).then_some(newest)
+    (cluster.next_ca_sha256() == Some(next_ca)).then_some(newest)
 }
 
 async fn cancel(

@@ -8,7 +8,7 @@ use muster_site::prepare;
 use muster_site::rotation_obstacles::{Cause, Obstacles};
 use muster_storage::command::{ClaimCommand, JobCommand, LifecycleCommand, PowerCommand, PutMode};
 use muster_storage::model::{DeletedMachine, MachineClaim, Object};
-use muster_storage::{Command, Feature, State as Remembered};
+use muster_storage::{Command, State as Remembered};
 use muster_types::cluster::{self as api, Rotation};
 use muster_types::{Code, Problem};
 
@@ -43,19 +43,12 @@ async fn rotate(
     without_wishes(body).await?;
     let author = orders::authorize(&app, &caller.access)?;
     let obstacles = Obstacles::find(&app.cluster, caller.rights()).await;
-    let refusals = obstacles.sentences(|cause| match force.force {
-        true => *cause == Cause::JobSecrets,
-        false => cause.stops_new_key(),
-    });
-    if !refusals.is_empty() {
-        let has_job = !obstacles
-            .names(|cause| *cause == Cause::JobSecrets)
-            .is_empty();
-        let way_out = match has_job {
-            true => "",
-            false => ". A new key makes their tokens invalid; to lock them out, add --force",
-        };
-        let detail = format!("nothing was changed: {}{way_out}", refusals.join(". "));
+    let refusals = obstacles.sentences(Cause::stops_new_key);
+    if !force.force && !refusals.is_empty() {
+        let detail = format!(
+            "nothing was changed: {}. A new key makes their tokens invalid; to lock them out, add --force",
+            refusals.join(". ")
+        );
         return Err(Problem::new(Code::Conflict, detail));
     }
     tracing::info!(actor = caller.access.actor.0, "rotating the keyring");
@@ -77,7 +70,6 @@ pub async fn drop_keys_below(app: &App, caller: Caller, key: u32) -> Result<usiz
     loop {
         let step = match reseal_some(app, caller.clone(), key).await {
             Ok(0) => {
-                check_no_job_is_left(app, key)?;
                 match write(app, caller.clone(), None, Command::DropKeys { below: key }).await {
                     Ok(_) => return Ok(sealed),
                     Err(problem) => Err(problem),
@@ -101,30 +93,8 @@ pub async fn drop_keys_below(app: &App, caller: Caller, key: u32) -> Result<usiz
     }
 }
 
-/// Before schema 9, a job that has begun since the obstacles were read keeps its key until it ends.
-fn check_no_job_is_left(app: &App, key: u32) -> Result<(), Problem> {
-    let job = app.cluster.read(|state| {
-        let secret = state.job_secrets_below(key).next();
-        Some(
-            secret
-                .filter(|_| !state.supports(Feature::ResealedJobs))?
-                .job,
-        )
-    });
-    job.map_or(Ok(()), |job| {
-        let detail = format!(
-            "job {job} has secrets with an older key; run the command again when it has ended"
-        );
-        Err(Problem::new(Code::Conflict, detail))
-    })
-}
-
 /// Says who can get the new key although the user may not expect that.
 fn warnings(app: &App) -> Vec<String> {
-    if !app.cluster.supports(Feature::KeyRotation) {
-        let why = "the file `keyring` stays, so a copy of it opens the new key; run `muster cluster finalize`, and rotate again";
-        return vec![why.to_owned()];
-    }
     let absent = app.cluster.peers().into_iter().filter(|peer| !peer.live);
     let warning = |peer: muster_raft::Peer| {
         format!(
@@ -255,9 +225,6 @@ async fn reseal_bmc_passwords(app: &App, caller: Caller, key: u32) -> Result<usi
 
 /// As [`reseal_some`], for the secrets of open jobs.
 async fn reseal_jobs(app: &App, caller: Caller, key: u32) -> Result<usize, Problem> {
-    if !app.cluster.supports(Feature::ResealedJobs) {
-        return Ok(0);
-    }
     let keyring = app.cluster.keyring().or_problem()?;
     let commands: Result<Vec<Command>, Problem> = app.cluster.read(|state| {
         let (mut commands, mut bytes) = (Vec::new(), 0);

@@ -17,7 +17,7 @@ pub fn authorize(app: &App, sender: &Sender) -> Result<Author, Problem> {
         rights.require(Verb::Admin, &Target::all(Scope::Cluster))?;
         Ok(Author {
             actor: sender.actor.clone(),
-            origin: sender.stored_origin(state),
+            origin: Some(Box::new(sender.origin.clone())),
         })
     })
 }

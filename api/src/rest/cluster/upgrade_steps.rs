@@ -52,6 +52,20 @@ pub async fn remaining(app: &App, rights: &Rights, upgrade: &Upgrade) -> Vec<Upg
     steps
 }
 
+/// Warns a site whose pack `common` is too old for the installs of this version.
+pub fn outdated_common(app: &App, rights: &Rights) -> Option<String> {
+    if !visible::all(rights, ObjectKind::Content) {
+        return None;
+    }
+    let version = app
+        .cluster
+        .read(|state| Some(state.outdated_common()?.version.clone()))?;
+    Some(format!(
+        "content pack `common` {version} is too old: once the upgrade is finalized, installs that build on it are refused; run \
+         `muster content upgrade`"
+    ))
+}
+
 fn step(command: impl Into<String>, reason: String) -> UpgradeStep {
     UpgradeStep {
         command: command.into(),

@@ -9,18 +9,18 @@ use axum::http::HeaderMap;
 use axum::response::sse::{Event, KeepAlive, Sse};
 use axum::response::{IntoResponse as _, Response};
 use futures::StreamExt as _;
-use muster_site::query::{Condition, Item, Order, Reader, Scan, Selection};
+use muster_site::query::{Condition, Item, Order, Reader, Scan};
 use muster_site::{query, visible};
 use muster_storage::access::{Rights, Scope, Target};
 use muster_storage::event::{Action, Subject};
 use muster_storage::model::{Machine, Object, Record};
-use muster_storage::{Change, Feature, Revision};
+use muster_storage::{Change, Revision};
 use muster_types::events::{self as api, EventAction, WatchQuery};
 use muster_types::resource::{Resource, event_kind, event_kinds};
 use muster_types::selector::quoted;
 use muster_types::values::to_json;
 use muster_types::values::{Fields, Time};
-use muster_types::{Code, Problem, fields};
+use muster_types::{Problem, fields};
 use serde_json::json;
 use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
@@ -67,39 +67,23 @@ async fn get(
     Params(asked): Params<WatchQuery>,
     headers: HeaderMap,
 ) -> Result<Response, Problem> {
-    let selection = Selection {
-        rights: &access.rights,
-        cluster: &app.cluster,
-        resource: Resource::MACHINES,
-        text: asked.r#where.as_deref(),
-        label: asked.label.as_deref(),
-    };
-    let (condition, warning) = selection.for_read().await?;
+    let condition = Condition::selector(
+        Resource::MACHINES,
+        asked.r#where.as_deref(),
+        asked.label.as_deref(),
+    )?;
     let selector = selector(&access.rights, &app, condition, &asked)?;
     let kinds: BTreeSet<&str> = match &asked.kinds {
         Some(names) => names.split(',').map(event_kind).collect::<Result<_, _>>()?,
         None if selector.is_empty() => event_kinds().collect(),
         None => OF_MACHINES.into(),
     };
-    if asked.kinds.is_some()
-        && kinds.contains("step")
-        && !app.cluster.supports(Feature::BootStepEvents)
-    {
-        let detail = "steps of boots become events when the upgrade is finished; upgrade all nodes, then run \
-                      `muster cluster finalize`";
-        return Err(Problem::new(Code::Conflict, detail));
-    }
     let listener = Listener::new(access, kinds.iter().copied());
     let rights = listener.rights(&app)?;
     events::check_quorum(&app).await?;
     let resumed = events::resumed(&headers)?.or(asked.after);
     let (after, permit) = events::start(&app, resumed)?;
     let (client, events) = mpsc::channel(QUEUE_MAX);
-    if let Some(warning) = warning {
-        // A comment has one line, and the queue is still empty.
-        let comment = format!("warning: {}", warning.replace(char::is_control, " "));
-        let _ = client.try_send(Event::default().comment(comment));
-    }
     let mut watch = Watch {
         reader: Reader::new(&rights, &app.cluster, Resource::MACHINES, []),
         rights,

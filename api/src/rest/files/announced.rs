@@ -10,8 +10,8 @@ use axum::http::{Method, StatusCode};
 use futures::future::join_all;
 use muster_raft::{NodeStatus, UPLOAD_KEPT, room_for_artifacts};
 use muster_site::node::Question;
+use muster_storage::Command;
 use muster_storage::model::{Sha256, Token};
-use muster_storage::{Command, Feature};
 use muster_types::uploads::{self as api, Announcement, File};
 use muster_types::{Code, Problem};
 use sha2::Digest as _;
@@ -89,7 +89,6 @@ pub async fn keep_going<'a>(
         return Ok(());
     };
     let tokens: Vec<Command> = app.cluster.read(|state| {
-        let parent = state.supports(Feature::Roles).then_some(own.hash);
         let hashes = paths.into_iter().map(|path| hash(own.hash, path));
         let lacking = hashes.filter(|hash| {
             state
@@ -101,7 +100,7 @@ pub async fn keep_going<'a>(
                 Command::AddToken(Token {
                     hash,
                     expires_at: until,
-                    parent,
+                    parent: Some(own.hash),
                     ..own.clone()
                 })
             })

@@ -13,7 +13,6 @@ use muster_storage::{State, Timestamp};
 use muster_types::leases::{PastAddress, When};
 use muster_types::{Code, Problem};
 
-use super::versions::require_record;
 use crate::Shared;
 use crate::access::Access;
 use crate::rest::request::extract::{Key, Params};
@@ -28,7 +27,6 @@ pub async fn at(
     Params(When { time }): Params<When>,
 ) -> Result<Json<PastAddress>, Problem> {
     let (cluster, rights) = (&app.cluster, &access.rights);
-    cluster.read(require_record)?;
     let address: Ipv4Addr = key
         .parse()
         .map_err(|_| Problem::new(Code::Malformed, format!("`{key}` is not an IPv4 address")))?;

@@ -8,8 +8,8 @@ use muster_storage::access::{Rights, Target};
 use muster_storage::event::Subject;
 use muster_storage::journal::{Act, Body, JournalEntry, Stream};
 use muster_storage::model::{Object, ObjectKind};
-use muster_storage::{Feature, Mac, Revision, State, Timestamp};
-use muster_types::{Code, Problem};
+use muster_storage::{Mac, Revision, Timestamp};
+use muster_types::Problem;
 use uuid::Uuid;
 
 use crate::App;
@@ -115,7 +115,6 @@ impl<'a> Versions<'a> {
         asked: &str,
     ) -> Result<(Version, Self), Problem> {
         let cluster = &app.cluster;
-        cluster.read(require_record)?;
         let key = key_of(app, rights, kind, asked).await?;
         let (stored, (entry, _)) = cluster.read(|state| {
             (
@@ -217,16 +216,6 @@ impl<'a> Versions<'a> {
         }
         Ok(self.ready.front())
     }
-}
-
-/// Refuses while the cluster has no journal.
-pub fn require_record(state: &State) -> Result<(), Problem> {
-    let why =
-        "the cluster keeps no history yet; upgrade all nodes, then run `muster cluster finalize`";
-    state
-        .supports(Feature::Roles)
-        .then_some(())
-        .ok_or_else(|| Problem::new(Code::Conflict, why))
 }
 
 /// The key that a request means. A MAC or UUID that no machine has means the machine that was last deleted with it.

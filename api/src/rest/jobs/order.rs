@@ -11,7 +11,7 @@ use muster_site::view;
 use muster_storage::command::{JobCommand, JobOrder};
 use muster_storage::model;
 use muster_storage::state::{Plan, too_costly};
-use muster_storage::{Command, Effect, Feature};
+use muster_storage::{Command, Effect};
 use muster_types::jobs::{self as api, Job, NewJob};
 use muster_types::lifecycle::PlannedMachine;
 use muster_types::{Code, Problem, ProblemReason};
@@ -91,12 +91,10 @@ async fn submit_available(
         available
             .machines
             .retain(|machine| !reasons.contains_key(machine));
-        if app.cluster.supports(Feature::SkippedTargets) {
-            available.skipped = reasons.values().cloned().collect();
-            available
-                .skipped
-                .sort_by(|left, right| left.name.cmp(&right.name));
-        }
+        available.skipped = reasons.values().cloned().collect();
+        available
+            .skipped
+            .sort_by(|left, right| left.name.cmp(&right.name));
         let refusal = match submit(app, caller, keyring, available).await {
             Err(problem) if problem.code == Code::Conflict => problem,
             answer => return answer.map(|job| (job, reasons)),

@@ -4,9 +4,9 @@
 use std::collections::BTreeSet;
 
 use muster_render::template::{kinds_shown_to, reads_reservations};
+use muster_storage::State;
 use muster_storage::access::{Rights, Target, Verb};
 use muster_storage::model::{Job, ObjectKind};
-use muster_storage::{Feature, State};
 use muster_types::{Code, Problem};
 
 /// What the variable `reservations` tells of.
@@ -14,8 +14,7 @@ const OF_RESERVATIONS: [ObjectKind; 2] = [ObjectKind::Reservation, ObjectKind::M
 
 /// Keeps reservations from the scripts of a new job, if the token may not read them all. They serve only checks.
 pub fn narrow(rights: &Rights, state: &State, job: &mut Job) {
-    job.hides_reservations =
-        state.supports(Feature::HiddenReservations) && reveals_reservations(rights, state, job);
+    job.hides_reservations = reveals_reservations(rights, state, job);
 }
 
 /// The checks that the job cannot make because of that.
@@ -34,25 +33,18 @@ pub fn check(rights: &Rights, state: &State, job: &Job) -> Result<(), Problem> {
     }
     let tasks = job.tasks.values();
     let kinds: BTreeSet<_> = tasks.flat_map(|task| kinds_shown_to(state, task)).collect();
-    let (variables, kind, or) = match kinds
+    let (variables, kind) = match kinds
         .into_iter()
         .find(|kind| hides_some(rights, state, *kind))
     {
-        Some(kind) => ("`groups` or `pools`", kind, ""),
+        Some(kind) => ("`groups` or `pools`", kind),
         None if job.hides_reservations || !reveals_reservations(rights, state, job) => {
             return Ok(());
         }
-        None if state.supports(Feature::HiddenReservations) => {
-            ("`reservations`", ObjectKind::Reservation, "")
-        }
-        None => (
-            "`reservations`",
-            ObjectKind::Reservation,
-            ", or run `muster cluster finalize`",
-        ),
+        None => ("`reservations`", ObjectKind::Reservation),
     };
     let why = format!(
-        "by {variables}, this job sees each {kind} that your user may read, but your token may read less; use a token that may read them all{or}"
+        "by {variables}, this job sees each {kind} that your user may read, but your token may read less; use a token that may read them all"
     );
     Err(Problem::new(Code::Forbidden, why))
 }

@@ -21,7 +21,7 @@ use uuid::Uuid;
 const SILENT: &str = "its agent is silent; see `muster agent list`";
 const FIRMWARE: &str = "it is getting firmware or BIOS settings, or another change through its BMC; see `muster machines power status MACHINE`";
 
-/// Older schemas do not store the reasons, so a repeated request cannot get them again.
+/// For a repeated request whose job has no reason stored.
 const FORGOTTEN: &str = "it was unavailable when the job was started";
 
 /// The machines that an order goes without.

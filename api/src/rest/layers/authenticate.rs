@@ -7,10 +7,10 @@ use axum::http::request::Parts;
 use axum::http::{Method, StatusCode, header};
 use axum::middleware::Next;
 use axum::response::Response;
+use muster_storage::Actor;
 use muster_storage::access::{ADMIN, Rights};
 use muster_storage::journal::{Act, Ending, Origin, Proof};
 use muster_storage::model::Sha256;
-use muster_storage::{Actor, Feature};
 use muster_types::routes::{DRY_RUN, ROOT};
 use muster_types::{Problem, bearer};
 
@@ -176,12 +176,11 @@ async fn record_sign_on(app: &App, sender: &Sender, knowledge: Knowledge) {
     if app.auth.sign_ons.is_recorded(name, from) {
         return;
     }
-    let has_record = app.cluster.supports(Feature::Roles);
     let act = sender.act("signed_on", "user", name);
     if !knowledge.is_current || audit::record(app, act.clone()).await.is_err() {
         audit::gather(app, act);
     }
-    app.auth.sign_ons.note(name, from, has_record);
+    app.auth.sign_ons.note(name, from);
 }
 
 fn note_failure(app: &App, user: Option<&str>, origin: &Origin, problem: &Problem) {

@@ -55,7 +55,7 @@ fn machine_with_bmc(
                 Err(Problem::new(Code::NotFound, Bmc::ONLY_POWER))
             }
             Some(_) => Ok(machine.clone()),
-            None => Err(Problem::new(Code::NotFound, machine.lacks_bmc(state))),
+            None => Err(Problem::new(Code::NotFound, machine.lacks_bmc())),
         }
     })
 }

@@ -3,10 +3,10 @@
 
 use muster_site::cluster_error::OrProblem as _;
 use muster_site::prepare;
+use muster_storage::Command;
 use muster_storage::access::{Rights, Target, Verb};
 use muster_storage::command::PutMode;
 use muster_storage::model::{Machine, MachineClaim, Object, ObjectKind};
-use muster_storage::{Command, Feature};
 use muster_types::query::Force;
 use muster_types::{Code, Problem};
 
@@ -32,15 +32,6 @@ impl InstallInputs {
     ) -> Result<Option<Self>, Problem> {
         if ssh_keys.is_empty() && user_data.is_none() {
             return Ok(None);
-        }
-        // A node of 0.7.0 would not treat it as a secret in all places.
-        if user_data.is_some()
-            && !app
-                .cluster
-                .read(|state| state.supports(Feature::InstallUserData))
-        {
-            let why = "needs schema 9; upgrade all nodes, and run `muster cluster finalize`";
-            return Err(Problem::invalid("user_data", why));
         }
         let (params, warnings) = os_inputs::read(app, rights, &Values::new(), ssh_keys, user_data)?;
         Ok(Some(Self { params, warnings }))

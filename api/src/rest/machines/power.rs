@@ -59,10 +59,7 @@ async fn show(
         .rights
         .require(Verb::Read, &Target::machine(&machine).field(fields::POWER))?;
     if machine.bmc.is_none() {
-        return Err(Problem::new(
-            Code::NotFound,
-            app.cluster.read(|state| machine.lacks_bmc(state)),
-        ));
+        return Err(Problem::new(Code::NotFound, machine.lacks_bmc()));
     }
     // Controllers lock a user out after some wrong passwords, so a reader must not be able to cause them.
     let power = app.cluster.read(|state| state.power_or_blank(machine.uuid));

@@ -2,10 +2,10 @@
 
 use axum::Json;
 use axum::extract::State;
-use muster_site::query::Selection;
+use muster_site::query::Condition;
 use muster_site::{view, visible};
 use muster_storage::access::{Rights, Target, Verb};
-use muster_storage::model::{Machine, ObjectKind};
+use muster_storage::model::Machine;
 use muster_types::Problem;
 use muster_types::fields::{MAINTENANCE, STATUS};
 use muster_types::lifecycle::{self as api, IN_MAINTENANCE, PlannedMachine, SkippedQuery};
@@ -26,14 +26,7 @@ async fn skipped(
     access: Access,
     Params(asked): Params<SkippedQuery>,
 ) -> Result<Json<Page<PlannedMachine>>, Problem> {
-    let selection = Selection {
-        rights: &access.rights,
-        cluster: &app.cluster,
-        resource: Resource::Objects(ObjectKind::Machine),
-        text: asked.r#where.as_deref(),
-        label: None,
-    };
-    let (condition, _) = selection.resolve().await?;
+    let condition = Condition::selector(Resource::MACHINES, asked.r#where.as_deref(), None)?;
     let skips = condition.skips(MAINTENANCE);
     Ok(Json(app.cluster.read(|state| {
         let in_maintenance = state

@@ -2,7 +2,7 @@
 
 use axum::extract::State;
 use axum::http::header;
-use muster_site::query::{Condition, Field, Item, Order, Rank, Reader, Scan, Selection};
+use muster_site::query::{Condition, Field, Item, Order, Rank, Reader, Scan};
 use muster_storage::access::Rights;
 use muster_types::Problem;
 use muster_types::limits::{PAGE_DEFAULT, PAGE_MAX};
@@ -69,14 +69,8 @@ async fn page(
     let limit = asked.limit.unwrap_or(PAGE_DEFAULT).clamp(1, PAGE_MAX);
     // Read first, so that a watch from this revision misses nothing.
     let revision = app.cluster.read(muster_storage::State::revision);
-    let selection = Selection {
-        rights: &access.rights,
-        cluster: &app.cluster,
-        resource,
-        text: asked.r#where.as_deref(),
-        label: asked.label.as_deref(),
-    };
-    let (condition, warning) = selection.for_read().await?;
+    let condition =
+        Condition::selector(resource, asked.r#where.as_deref(), asked.label.as_deref())?;
     let (found, count) =
         first(&access.rights, &app, resource, condition, &asked, limit + 1).await?;
     if found.is_empty() && asked.after.is_none() {
@@ -116,9 +110,6 @@ async fn page(
     page += &format!(r#"],"next":{},"revision":{}"#, json!(next), revision.0);
     if asked.count {
         page += &format!(r#","count":{count}"#);
-    }
-    if let Some(warning) = warning {
-        page += &format!(r#","warnings":{}"#, json!([warning]));
     }
     Ok(page + "}")
 }

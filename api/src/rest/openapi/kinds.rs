@@ -73,7 +73,7 @@ fn read(kind: ObjectKind) -> Value {
         }
     });
     if let Some(bmc) = schema.pointer_mut("/properties/bmc") {
-        // Older clients need it, so it is shown even if it is empty.
+        // It is shown even if it is empty.
         require(bmc, "user");
     }
     // A default is derived only for fields that are shown even if they have it.

@@ -19,7 +19,7 @@ use muster_site::{view, visible};
 use muster_storage::access::{Rights, Target, Verb};
 use muster_storage::command::PutMode;
 use muster_storage::model::{Machine, Object, ObjectKind};
-use muster_storage::{Command, Effect, Feature, Outcome, Revision, State};
+use muster_storage::{Command, Effect, Outcome, Revision, State};
 use muster_types::resource::Resource;
 use muster_types::routes::Route;
 use muster_types::{Code, Problem};
@@ -37,21 +37,8 @@ const DIGEST: usize = 6;
 /// A revision that no object ever has.
 const NEVER: Revision = Revision(u64::MAX);
 
-/// The ETag of an answer. `said` is the object as the cluster knows it, `body` is the whole answer. While a node of
-/// version 0.2.0 is in the cluster, the ETag is only the revision: that node understands no other form.
-pub fn etag(app: &App, revision: Revision, said: &Value, body: &Value) -> String {
-    let all_take_it = |state: &State| {
-        let mut members = state.members();
-        members.all(|member| Feature::ConditionalWrites.is_in(member.max_schema))
-    };
-    match app.cluster.read(all_take_it) {
-        true => tag(revision, said, body),
-        false => format!("\"{revision}\""),
-    }
-}
-
-/// The ETag of an answer.
-pub fn tag(revision: Revision, said: &Value, body: &Value) -> String {
+/// The ETag of an answer. `said` is the object as the cluster knows it, `body` is the whole answer.
+pub fn etag(revision: Revision, said: &Value, body: &Value) -> String {
     let of_said = digest(said);
     let of_body = match body == said {
         true => of_said.clone(),
@@ -152,7 +139,7 @@ fn guard(state: &State, object: &Object) -> Option<Command> {
     let Object::Machine(Machine { uuid, .. }) = *object else {
         return None;
     };
-    (state.supports(Feature::ConditionalWrites)).then(|| Command::ExpectLock {
+    Some(Command::ExpectLock {
         machine: uuid,
         lock: state.lock(uuid).cloned(),
     })

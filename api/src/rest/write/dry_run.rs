@@ -1,6 +1,6 @@
 //! Dry runs. A write below `/dry-run` takes the same way as a real one, but is applied to a copy of the state.
 //!
-//! It is a path and not a parameter, because a node of 0.2.0 would ignore a parameter and write.
+//! It is a path and not a parameter, because a route that has no dry run must refuse it, and never write.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

@@ -3,7 +3,7 @@
 use muster_input::{Draft, PASSWORD, PASSWORD_HASH};
 use muster_storage::access::{Rights, Scope, Target, Verb};
 use muster_storage::model::{ObjectKind, Settings};
-use muster_storage::{Command, Feature, State};
+use muster_storage::{Command, State};
 use muster_types::Problem;
 use serde_json::Value;
 
@@ -51,7 +51,7 @@ fn comparable_hash(state: &State, rights: &Rights, name: &str) -> Option<String>
                 },
             )
             .is_ok();
-    (administers || !state.supports(Feature::Roles)).then(|| user.password_hash.clone())
+    administers.then(|| user.password_hash.clone())
 }
 
 /// Refuses a password that is shorter than the settings allow.
@@ -60,9 +60,7 @@ pub fn check_length(state: &State, password: &str) -> Result<(), Problem> {
         .settings()
         .password_min_length
         .unwrap_or(Settings::PASSWORD_MIN_LENGTH);
-    if state.supports(Feature::Roles)
-        && password.chars().take(least as usize).count() < least as usize
-    {
+    if password.chars().take(least as usize).count() < least as usize {
         let problem =
             format!("must have at least {least} characters (the setting `password_min_length`)");
         return Err(Problem::invalid(PASSWORD, problem));

@@ -4,7 +4,7 @@ use muster_input::{Draft, PASSWORD};
 use muster_storage::access::{Denied, Labels, Rights, Target, Verb};
 use muster_storage::command::PutMode;
 use muster_storage::model::{Object, ObjectKind, Settings};
-use muster_storage::{Command, Feature, State};
+use muster_storage::{Command, State};
 use muster_types::Problem;
 use serde_json::Value;
 
@@ -43,7 +43,8 @@ pub fn objects<'a>(
     objects: impl IntoIterator<Item = &'a Object>,
     mode: PutMode,
 ) -> Result<(), Problem> {
-    if can_wait(app, rights) {
+    // Nothing is hidden from an administrator, so the check of the write itself is enough.
+    if rights.is_administrator() {
         return Ok(());
     }
     let puts = objects
@@ -65,7 +66,7 @@ pub fn draft(
     let kind = draft.kind;
     let is_own_password = (kind, key, mode) == (ObjectKind::User, rights.user(), PutMode::Replace)
         && draft.fields.keys().eq([PASSWORD]);
-    if is_own_password || can_wait(app, rights) {
+    if is_own_password || rights.is_administrator() {
         return Ok(());
     }
     let key = &if kind == ObjectKind::Settings {
@@ -101,11 +102,6 @@ pub fn draft(
             &Target::named(kind, key).labelled(labels.as_ref()),
         )?)
     })
-}
-
-/// Whether the check of the write itself is enough. Before there are roles, nothing is hidden from anybody.
-fn can_wait(app: &App, rights: &Rights) -> bool {
-    rights.is_administrator() || !app.cluster.supports(Feature::Roles)
 }
 
 /// The labels that a new object would have.

@@ -1,6 +1,5 @@
 //! `GET /audit`: filters, pages, and who sees what.
 
-use muster_raft::Cluster;
 use muster_storage::Command;
 use muster_storage::journal::{Act, Ending, Origin, Stream};
 use serde_json::{Value, json};
@@ -175,20 +174,6 @@ async fn a_difference_shows_no_secret_and_nothing_that_may_not_be_read() {
     let outsider = api.robot("outsider", json!([rack])).await;
     for request in ["GET /audit", "GET /audit/verify"] {
         api.by(&outsider, request, Value::Null).await.problem(403);
-    }
-}
-
-#[tokio::test]
-async fn before_an_upgrade_is_finalized_there_is_no_record() {
-    let api = Api::on(Cluster::solo_at(3).await);
-    for path in ["/api/v1/audit", "/api/v1/audit/verify"] {
-        assert!(
-            api.get(path)
-                .await
-                .problem(409)
-                .1
-                .contains("muster cluster finalize")
-        );
     }
 }
 

@@ -1,6 +1,6 @@
 //! Tests of `rest/write/conditions.rs`.
 
-use muster_api::test_support::write_conditions::{Now, Tag, digest, tag};
+use muster_api::test_support::write_conditions::{Now, Tag, digest, etag};
 use muster_storage::Revision;
 use serde_json::{Value, json};
 
@@ -12,12 +12,12 @@ fn a_tag_is_a_condition_on_what_the_cluster_says() {
         said: Some(digest(said)),
         guard: None,
     };
-    let tag = Tag::parse(&tag(Revision(7), &said, &body));
+    let tag = Tag::parse(&etag(Revision(7), &said, &body));
     let holds = |now: Now| tag.as_ref().is_some_and(|tag| tag.holds(&now));
     assert!(holds(now(7, &said)));
     assert!(!holds(now(8, &said)));
     assert!(!holds(now(7, &body)));
-    // The form of 0.2.0: only the revision of the record.
+    // Only the revision of the record.
     for text in ["\"7\"", "7", " \"7\" "] {
         assert!(Tag::parse(text).is_some_and(|tag| tag.holds(&now(7, &body))));
     }

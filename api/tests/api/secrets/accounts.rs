@@ -1,6 +1,5 @@
 //! What is left out of a user or a role never gives more than was meant.
 
-use muster_raft::Cluster;
 use serde_json::{Value, json};
 
 use crate::common::Api;
@@ -40,32 +39,6 @@ async fn only_a_new_user_with_roles_and_no_password_is_a_robot() {
             "{same}"
         );
     }
-}
-
-#[tokio::test]
-async fn before_finalizing_only_administrators_with_a_password_are_taken() {
-    let api = Api::on(Cluster::solo_at(3).await);
-    let user = |roles: Value| json!({"kind": "user", "name": "joe", "password": "long enough", "roles": roles});
-    for limited in [
-        user(json!(["viewer"])),
-        user(json!([])),
-        json!({"kind": "user", "name": "joe"}),
-    ] {
-        for answer in [
-            api.put(JOE, &limited).await,
-            api.apply(&json!([limited])).await,
-        ] {
-            let (_, detail) = answer.problem(422);
-            assert!(
-                detail.contains("muster cluster finalize"),
-                "{limited}: {detail}"
-            );
-        }
-    }
-    api.apply(&json!([user(json!(["admin"]))]))
-        .await
-        .expect(200);
-    api.put(JOE, &user(json!("admin"))).await.expect(200);
 }
 
 #[tokio::test]

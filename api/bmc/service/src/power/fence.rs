@@ -6,11 +6,9 @@ use muster_bmc::order::{Fence, NoTurn, Notes};
 use muster_raft::Cluster;
 use muster_storage::Revision;
 use muster_storage::command::{Claimant, PowerCommand};
-use muster_storage::model::{BmcIdentity, ChangeNote, Feature, PowerStep, Turn};
+use muster_storage::model::{BmcIdentity, ChangeNote, PowerStep, Turn};
 use tokio::time::{sleep, timeout};
 use uuid::Uuid;
-
-use crate::readings;
 
 /// How often a report is proposed.
 const REPORT_TRIES: u32 = 10;
@@ -32,12 +30,11 @@ pub struct CleanupQuorum<'a>(pub Quorum<'a>);
 
 impl Fence for Quorum<'_> {
     async fn take(&mut self, step: PowerStep, identity: &BmcIdentity) -> Result<(), NoTurn> {
-        let identity = readings::identity_to_report(self.cluster, self.by.machine, identity);
         self.by.turn = Some(
             self.commit(PowerCommand::Take {
                 by: self.by,
                 step,
-                identity,
+                identity: identity.clone(),
             })
             .await?,
         );
@@ -58,11 +55,6 @@ impl Fence for CleanupQuorum<'_> {
 
 impl Notes for Quorum<'_> {
     async fn note(&mut self, note: ChangeNote) -> Result<(), NoTurn> {
-        if matches!(note, ChangeNote::FormerVersion(_))
-            && !self.cluster.supports(Feature::FormerVersions)
-        {
-            return Ok(());
-        }
         self.commit(PowerCommand::Note { by: self.by, note })
             .await
             .map(drop)

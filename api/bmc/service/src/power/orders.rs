@@ -226,10 +226,10 @@ async fn carry_out(
         Findings::of_logins(cluster, &session),
     );
     session.close().await;
-    if ending.is_none() && login.is_some() {
+    if ending.is_none() {
         readings::store(cluster, vec![of_logins.reading(cluster, machine)]).await;
     }
-    Some((ending?, login))
+    Some((ending?, Some(login)))
 }
 
 async fn use_bmc(

@@ -2,7 +2,6 @@
 
 use std::net::Ipv4Addr;
 
-use muster_storage::Feature;
 use muster_storage::access::{Target, Verb};
 use muster_storage::model::{Mac, Machine, Reservation};
 
@@ -76,9 +75,8 @@ fn stale_reservation(
 fn stale_lease(site: &Site<'_>, old: &Machine, address: Ipv4Addr, removed: Mac) -> Option<String> {
     let lease = &site.state.lease(address)?.object;
     let mut written = site.proposed.machines.values();
-    let is_taken_over = site.state.supports(Feature::MachineInterfaces)
-        && lease.machine == Some(old.uuid)
-        && !written.any(|other| other.macs.contains(&removed));
+    let is_taken_over =
+        lease.machine == Some(old.uuid) && !written.any(|other| other.macs.contains(&removed));
     (!is_taken_over).then(|| {
         format!(
             "{address} is still leased to {removed}, so the new NIC does not get it before that lease ends; once the \

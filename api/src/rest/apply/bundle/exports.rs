@@ -51,7 +51,7 @@ impl Sources {
     }
 }
 
-/// An export in JSON, or of an older client, has no comment that marks it. But unlike a file that people write, it has
+/// An export in JSON, or an old one, has no comment that marks it. But unlike a file that people write, it has
 /// what jobs have stored. That counts if it would bring back a purpose that a release may have ended.
 fn looks_like_old_export(state: &State, sent: &Sent, machine: &Machine, present: &Machine) -> bool {
     let is_stored_by_jobs = |used: MachineUse| {

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use muster_site::prepare::Warning;
 use muster_storage::access::{Rights, Target, Verb};
 use muster_storage::model::{Machine, ObjectKind};
-use muster_storage::{Feature, State, Timestamp};
+use muster_storage::{State, Timestamp};
 use muster_types::apply::AppliedObject;
 
 const KIND: ObjectKind = ObjectKind::Machine;
@@ -24,9 +24,7 @@ pub fn of_pruned(state: &State, now: Timestamp, deleted: &[(ObjectKind, String)]
             (false, true) => "secure params are",
             (false, false) => return None,
         };
-        let fate = if !state.supports(Feature::Lifecycle) {
-            "lost, because the upgrade of the cluster is not finalized".to_owned()
-        } else if end <= now {
+        let fate = if end <= now {
             "lost, because the setting `deleted_secrets_days` is 0".to_owned()
         } else {
             // Only the day, so that an apply says the same as its dry run.

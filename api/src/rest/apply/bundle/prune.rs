@@ -14,7 +14,7 @@ use muster_storage::model::{
     Applied, LeaseState, Listed as _, Machine, Object, ObjectKind, SetName, Subnet, Subnet6, Task,
 };
 use muster_storage::state::DryRunState;
-use muster_storage::{Command, Feature, Rejection, State};
+use muster_storage::{Command, Rejection, State};
 use muster_types::apply::{AppliedObject, Became};
 use muster_types::resource::Resource;
 use muster_types::values::to_json;
@@ -181,7 +181,6 @@ impl<'a> Pruning<'a> {
     fn keep_in_use(&mut self, kind: ObjectKind, key: String, reason: String) {
         let state = self.copy.state();
         if kind == ObjectKind::Machine
-            && state.supports(Feature::Lifecycle)
             && state
                 .applied(kind, &key, self.set)
                 .is_some_and(|applied| !applied.is_pruned)
@@ -386,7 +385,7 @@ fn why_addressed6(state: &State, name: &str) -> Option<String> {
 }
 
 /// Those of these objects that are IPv6 subnets in which a machine has an address, unless a written subnet takes over the
-/// prefix. An export by a client of 0.5.0 lacks these subnets, and its prune must not cut their machines off.
+/// prefix. An old export may lack these subnets, and its prune must not cut their machines off.
 fn needed_subnets6(
     state: &State,
     objects: &BTreeSet<Key>,

@@ -14,8 +14,8 @@ use muster_site::prepare::open_secret;
 use muster_storage::State;
 use muster_storage::access::{Rights, Scope, Target, Verb};
 use muster_storage::model::{
-    Bmc, BmcCause, BmcProtocol, DiscoveryRule, Expected, Feature, Mac, Machine, Mark, Object,
-    ObjectKind, Reservation,
+    Bmc, BmcCause, BmcProtocol, DiscoveryRule, Expected, Mac, Machine, Mark, Object, ObjectKind,
+    Reservation,
 };
 use muster_storage::state::{DISCOVERY, PAUSED};
 use muster_types::discovery::Import;
@@ -356,10 +356,7 @@ impl Row {
             }) if !self.needs_macs() => {}
             Err(NoMacs {
                 is_usable: true, ..
-            }) if app.cluster.supports(Feature::MachinesWithoutMacs)
-                && self.name().is_some()
-                && self.twin.is_none() =>
-            {
+            }) if self.name().is_some() && self.twin.is_none() => {
                 self.may_lack_macs = true;
             }
             Err(NoMacs { problem, .. })

@@ -73,7 +73,7 @@ impl KeptDiskPlan {
         }
     }
 
-    /// A kept disk has no record if the pending install adopts it, if the machine has no inventory, or before schema 9.
+    /// A kept disk has no record if the pending install adopts it, or if the machine has no inventory.
     /// So only the write that takes it out of the layout can warn of it.
     fn may_lose_unrecorded(&self, state: &State, install: &PendingInstall<'_>) -> bool {
         let Some(choice) = &self.choice else {

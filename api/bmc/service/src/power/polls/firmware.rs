@@ -5,8 +5,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use muster_raft::Cluster;
+use muster_storage::State;
 use muster_storage::model::{BmcCause, BmcProblem, HealthReading, Machine, Revision};
-use muster_storage::{Feature, State};
 use tokio::task::JoinSet;
 use tokio::time::Instant;
 use uuid::Uuid;
@@ -76,11 +76,7 @@ impl FirmwarePolls {
             .last
             .get(&machine)
             .is_some_and(|last| last.order == order);
-        if is_current
-            || self.running.len() >= AT_ONCE
-            || power.open_order().is_some()
-            || !state.supports(Feature::HardwareHealth)
-        {
+        if is_current || self.running.len() >= AT_ONCE || power.open_order().is_some() {
             return None;
         }
         let machine = state.machine_with_uuid(machine)?;
