@@ -47,6 +47,10 @@ enum Mutant {
     BulkInstallAsksLastRequest,
     ExportBringsPurposes,
     ReleaseKeepsHostKey,
+    ReleaseSparesDisks,
+    SwapIgnoresOs,
+    InstallKeepsFormerHolder,
+    RestoreTrustsClaims,
 }
 
 struct History {
@@ -120,8 +124,9 @@ fn site_of(seed: u64, hands_on: bool) -> World {
 impl History {
     fn new(seed: u64, mutant: Option<Mutant>) -> Self {
         let hands_on = seed % 7 == 6;
+        let spares_disks = hands_on || mutant == Some(Mutant::ReleaseSparesDisks);
         let mut history = Self {
-            world: site_of(seed, hands_on),
+            world: site_of(seed, spares_disks),
             hands_on,
             chance: Chance(seed),
             mutant,
@@ -204,6 +209,9 @@ impl History {
             101..103 => self.swap_macs(number, machine)?,
             _ => self.reopen(machine),
         }
+        if self.mutant == Some(Mutant::InstallKeepsFormerHolder) {
+            self.forget_reuses();
+        }
         (0..MACHINES).try_for_each(|number| self.check_drives(number))
     }
 
@@ -283,7 +291,33 @@ fn the_oracle_finds_a_release_that_a_delete_forgets() {
 fn the_oracle_finds_a_bulk_install_that_erases_after_a_cancelled_reinstall() {
     finds(
         Mutant::BulkInstallAsksLastRequest,
-        "whose last install is Some(Cancelled)",
+        "erases a machine that has its OS, and whose last install is Some(Cancelled)",
+    );
+}
+
+#[test]
+fn the_oracle_finds_a_release_that_frees_a_machine_with_the_os_of_its_tenant() {
+    finds(Mutant::ReleaseSparesDisks, "is free with the data of");
+}
+
+#[test]
+fn the_oracle_finds_a_swap_of_macs_that_erases_an_installed_machine() {
+    finds(Mutant::SwapIgnoresOs, "a swap of MACs gives the OS");
+}
+
+#[test]
+fn the_oracle_finds_a_former_holder_who_erases_the_install_of_an_operator() {
+    finds(
+        Mutant::InstallKeepsFormerHolder,
+        "the data of admin is erased unasked by a job, for a former holder",
+    );
+}
+
+#[test]
+fn the_oracle_finds_a_holder_from_a_backup_who_erases_the_present_tenant() {
+    finds(
+        Mutant::RestoreTrustsClaims,
+        "for a holder from a backup, while a tenant has it",
     );
 }
 

@@ -4,13 +4,13 @@
 
 use std::collections::BTreeMap;
 
-use muster_model::state::{BootClient, BootTarget, MachineStatus};
+use muster_model::state::{BootClient, BootTarget, MachineStatus, Row};
 use muster_model::{Command, DiscoveryReport, Disk, PoolPhase};
 use serde_json::{Value, json};
 use uuid::Uuid;
 
 use super::oracle::{Intent, User};
-use super::{History, MACHINES, OPERATOR};
+use super::{History, MACHINES, Mutant, OPERATOR};
 use crate::machines::{disk, mac, server_with};
 
 /// Each machine has two built-in disks, one on a SAN and one on USB. Its number follows these in their serials.
@@ -129,6 +129,9 @@ impl History {
             return Ok(());
         };
         let (own, before) = (self.object(machine), self.world.state.clone());
+        if self.mutant == Some(Mutant::SwapIgnoresOs) {
+            self.edit_rows(|row| Some(row).filter(|row| !matches!(row, Row::Lifecycle(_))));
+        }
         let swap = Command::Many(vec![
             self.world.changed(&own.name, json!({"macs": other.macs})),
             self.world.changed(&other.name, json!({"macs": own.macs})),

@@ -1,8 +1,10 @@
 //! The steps by which an operator changes what the cluster has stored: edits, site files, deletions and restores.
 
+use std::sync::Arc;
+
 use muster_model::command::{DiscoveryCommand, LifecycleCommand, MachineRename, PutMode};
 use muster_model::state::Row;
-use muster_model::{Command, Install, Object, ObjectKind, SetName, State};
+use muster_model::{Command, Install, Object, ObjectKind, PoolPhase, Pooled, SetName, State};
 use serde_json::json;
 use uuid::Uuid;
 
@@ -221,9 +223,35 @@ impl History {
                 other => Some(other),
             });
         }
+        if self.mutant == Some(Mutant::RestoreTrustsClaims) {
+            self.edit_pooled(|pooled| pooled.needs_confirmation = false);
+        }
     }
 
-    fn edit_rows(&mut self, edit: impl Fn(Row) -> Option<Row>) {
+    /// The cluster forgets that an operator has taken over a machine whose release has failed.
+    pub fn forget_reuses(&mut self) {
+        let is_taken_over = |pooled: &Pooled| {
+            pooled.phase == PoolPhase::Failed && (pooled.is_reused || pooled.is_withdrawn)
+        };
+        if self.world.state.all_pooled().any(is_taken_over) {
+            self.edit_pooled(|pooled| {
+                if is_taken_over(pooled) {
+                    (pooled.is_reused, pooled.is_withdrawn) = (false, false);
+                }
+            });
+        }
+    }
+
+    fn edit_pooled(&mut self, edit: impl Fn(&mut Pooled)) {
+        self.edit_rows(|mut row| {
+            if let Row::Pooled(pooled) = &mut row {
+                edit(Arc::make_mut(pooled));
+            }
+            Some(row)
+        });
+    }
+
+    pub fn edit_rows(&mut self, edit: impl Fn(Row) -> Option<Row>) {
         let rows = self.world.state.rows().unwrap().into_iter();
         let edited = rows.filter_map(|stored| {
             let (_, row) = Row::decode(&stored.key, &stored.value?).unwrap();
