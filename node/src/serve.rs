@@ -72,7 +72,10 @@ pub enum Error {
 impl Error {
     fn exit_code(&self) -> u8 {
         match self {
-            Self::Usage(_) | Self::Cluster(muster_raft::Error::Config(_)) => 2,
+            Self::Usage(_)
+            | Self::Cluster(muster_raft::Error::Config(_) | muster_raft::Error::NeedsDecision(_)) => {
+                2
+            }
             Self::Telemetry(_) | Self::System { .. } | Self::Cluster(_) | Self::Service(_) => 1,
         }
     }

@@ -75,6 +75,9 @@ pub enum Error {
     /// The request would harm the cluster, or makes no sense now.
     #[error("{0}")]
     Refused(String),
+    /// Stored data is too old, and a person must choose how to go on. Another start would not help.
+    #[error("{0}")]
+    NeedsDecision(String),
     /// The request needs more time. If it is sent again, it goes on from there.
     #[error("{0}")]
     NotYet(String),

@@ -1,7 +1,7 @@
 //! Takes a data directory whose schema is older than the rules of this version to [`schema::OLDEST`] (ADR 54).
 //!
 //! Members stop at different entries, so each would get another state if it migrated alone. Only one node of a cluster
-//! migrates, and the others join it again. Until all is decided, only a copy of the stores is opened.
+//! migrates, and the others join it again. Until all is decided, the stores are only read.
 
 mod refusal;
 
@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 
 use muster_storage::blobs::Blobs;
 use muster_storage::engine::{RocksRows, load_state};
-use muster_storage::model::{Artifact, Member};
+use muster_storage::model::{Artifact, InstallPhase, Machine, Member};
 use muster_storage::{NodeId, State, schema};
 use nix::fcntl::{FcntlArg, fcntl};
 use nix::libc;
@@ -27,7 +27,7 @@ use crate::{Error, swap};
 pub struct MigrationConsent {
     /// All nodes are stopped, and none has a later entry than this one.
     pub is_furthest: bool,
-    /// Go on without the writes that the present rules refuse, and without the files that this node lacks.
+    /// Go on without the writes that the present rules refuse, the files that this node lacks, and the running installs.
     pub force: bool,
 }
 
@@ -47,7 +47,7 @@ pub struct Migrated {
 /// Migrates the directory of a stopped node. Returns None if it needs no migration.
 ///
 /// # Errors
-/// [`Error::Refused`] with the commands to run, if a person has to decide. Nothing is changed then.
+/// [`Error::NeedsDecision`] with the commands to run, if a person has to decide. Nothing is changed then.
 pub fn migrate(dir: &Path, consent: MigrationConsent) -> Result<Option<Migrated>, Error> {
     let files = Files::at(dir);
     let interrupted = Files::interrupted_recovery(dir)?;
@@ -60,20 +60,18 @@ pub fn migrate(dir: &Path, consent: MigrationConsent) -> Result<Option<Migrated>
     if has_present_rules(dir) || !dir.join("log/CURRENT").exists() {
         return Ok(None);
     }
+    let _owner = OwnerKeeper::new(dir);
     let _lock = lock_log(dir)?;
     let Some(old) = OldData::read(files, identity)? else {
         return Ok(None);
     };
     let left_out = old.check(consent)?;
-    let _owner = OwnerKeeper::new(dir);
     old.write(left_out).map(Some)
 }
 
 /// The quick answer for nearly every start. False also if the rows cannot be read.
 fn has_present_rules(dir: &Path) -> bool {
-    let Ok(rows) = RocksRows::open_for_reading(&dir.join("state")) else {
-        return false;
-    };
+    let rows = RocksRows::open_for_reading(&dir.join("state"));
     match RulesChange::noted_in(&rows) {
         Ok(Some(change)) if change.schema >= schema::OLDEST => true,
         _ => load_state(&rows).is_ok_and(|state| state.schema() >= schema::OLDEST),
@@ -123,9 +121,8 @@ impl OldData {
     /// None if the present rules can go on from the rows or the snapshot, or if the start has to report damage.
     fn read(files: Files, identity: Identity) -> Result<Option<Self>, Error> {
         let dir = files.dir();
-        let inspection = match Inspection::open_newest(dir) {
-            Err(Error::Corrupt(_)) => return Ok(None),
-            opened => opened?,
+        let Ok(inspection) = Inspection::open_newest(dir) else {
+            return Ok(None);
         };
         let stored = inspection.state();
         if !stored.needs_migration() {
@@ -166,6 +163,9 @@ impl OldData {
         let mut left_out = self.unapplied.refused.clone();
         let is_alone = self.former_members.is_empty();
         if !is_alone {
+            if self.unapplied.is_finalized && !(consent.is_furthest && consent.force) {
+                return Err(refusal::behind_the_others(dir, self.schema));
+            }
             if !consent.is_furthest {
                 return Err(refusal::several_members(
                     dir,
@@ -174,7 +174,8 @@ impl OldData {
                     &self.former_members,
                 ));
             }
-            left_out.extend(lacking_files(dir, &self.unapplied.state)?);
+            left_out.extend(lacking_files(dir, &self.unapplied.state));
+            left_out.extend(running_installs(&self.unapplied.state));
         }
         match left_out.is_empty() || consent.force {
             true => Ok(left_out),
@@ -186,16 +187,11 @@ impl OldData {
         let (dir, mut state) = (self.files.dir(), self.unapplied.state);
         let (term, index) = self.last;
         let cluster_id = if self.former_members.is_empty() {
-            let prepared = swap::begin(dir)?;
-            write_rows(&prepared, &state)?;
-            let position = (term.saturating_add(1), index);
-            write_stores(
-                &prepared,
-                &mut state,
-                position,
-                &self.identity,
-                &self.member,
-            )?;
+            swap::prepare(dir, |prepared| {
+                write_rows(prepared, &state)?;
+                let position = (term.saturating_add(1), index);
+                write_stores(prepared, &mut state, position, &self.identity, &self.member)
+            })?;
             self.identity.cluster_id
         } else {
             let (files, identity, member) = (&self.files, &self.identity, &self.member);
@@ -219,22 +215,35 @@ impl OldData {
 }
 
 /// The files that only other members have. The new cluster cannot fetch them.
-fn lacking_files(dir: &Path, state: &State) -> Result<Vec<String>, Error> {
-    let blobs = Blobs::open(dir).map_err(Error::io(format!("cannot read {}", dir.display())))?;
-    let held = blobs.held();
+fn lacking_files(dir: &Path, state: &State) -> Vec<String> {
     let artifacts = state
         .all::<Artifact>()
-        .filter(|it| !held.contains(&it.sha256));
-    let mut lacking = Vec::from_iter(
-        artifacts.map(|it| format!("the artifact `{}`, which this node lacks", it.path)),
-    );
+        .map(|it| (it.sha256, format!("the artifact `{}`", it.path)));
     let others = state
         .all_journal_files()
         .map(|it| it.sha256)
         .chain(state.logs());
-    let others = others.filter(|sha256| !held.contains(sha256));
-    lacking.extend(
-        others.map(|it| format!("the file {it} of the journal or of a job, which this node lacks")),
-    );
-    Ok(lacking)
+    let others = others.map(|it| (it, format!("the file {it} of the journal or of a job")));
+    let lacking = artifacts
+        .chain(others)
+        .filter(|(sha256, _)| !Blobs::exists_in(dir, sha256));
+    lacking
+        .map(|(_, file)| format!("{file}, which this node lacks"))
+        .collect()
+}
+
+/// The installers that could not report to a new cluster, because their tokens end with the old one.
+fn running_installs(state: &State) -> impl Iterator<Item = String> {
+    let is_running = |machine: &&Machine| {
+        state
+            .install(machine.uuid)
+            .is_some_and(|it| it.phase == InstallPhase::Open)
+    };
+    let machines = state.all::<Machine>().filter(is_running);
+    machines.map(|it| {
+        format!(
+            "the report of the running install of `{}`, which then waits for a person",
+            it.name
+        )
+    })
 }

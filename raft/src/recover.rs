@@ -133,16 +133,17 @@ pub fn prepare_new_cluster(
         .cluster()
         .ok_or_else(|| Error::NoCluster(dir.to_owned()))?;
     let keyring = files.sealers()?.opening(cluster)?;
-    let prepared = swap::begin(dir)?;
-    write_rows(&prepared, &state)?;
-    let refounded = refound(
-        &prepared,
-        state,
-        last,
-        &keyring,
-        NewMember::like(member),
-        occasion,
-    )?;
+    let refounded = swap::prepare(dir, |prepared| {
+        write_rows(prepared, &state)?;
+        refound(
+            prepared,
+            state,
+            last,
+            &keyring,
+            NewMember::like(member),
+            occasion,
+        )
+    })?;
     if let Some(key) = node_key(files) {
         store_proof(files, identity, &key, refounded.cluster_id)?;
     }

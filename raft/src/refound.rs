@@ -85,7 +85,7 @@ impl NewMember {
 pub enum Occasion {
     /// The old one is lost, perhaps with its last writes. The new one is paused, and begins with these commands.
     Loss(Vec<Command>),
-    /// The old one is too old for this version. Nothing is lost, so all work goes on.
+    /// The old one is too old for this version. No write is lost, so nothing is paused.
     Migration,
 }
 

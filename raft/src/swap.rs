@@ -23,14 +23,17 @@ pub const PARTS: [&str; 8] = [
 /// What is about the old stores, and would be taken for the new ones'.
 const LEFTOVERS: [&str; 3] = ["diverged", "state.new", "state.old"];
 
-/// The place for the new parts of `dir`, without what an earlier try has left there.
-pub fn begin(dir: &Path) -> Result<PathBuf, Error> {
+/// Lets `write` prepare the new parts of `dir` in an empty directory. If it fails, for example on a full disk, nothing stays.
+pub fn prepare<T>(dir: &Path, write: impl FnOnce(&Path) -> Result<T, Error>) -> Result<T, Error> {
     let prepared = dir.join(RECOVERED);
     if prepared.exists() {
         let doing = format!("cannot prepare {}", prepared.display());
         fs::remove_dir_all(&prepared).map_err(Error::io(doing))?;
     }
-    Ok(prepared)
+    write(&prepared).inspect_err(|_| {
+        // The first error says more than one of this.
+        let _ = fs::remove_dir_all(&prepared);
+    })
 }
 
 /// Puts the prepared parts in place, and the old ones into the directory `aside` below `dir`. Returns that directory.

@@ -56,10 +56,18 @@ impl Shared {
     }
 }
 
+/// The folder of the files in a data directory.
+const ROOT: &str = "artifacts";
+
+fn path_below(root: &Path, sha256: &Sha256) -> PathBuf {
+    root.join(hex::encode([sha256.0[0]]))
+        .join(sha256.to_string())
+}
+
 impl Blobs {
     /// Opens or creates `dir/artifacts`, and deletes the unfinished files of the last process.
     pub fn open(dir: &Path) -> io::Result<Self> {
-        let root = dir.join("artifacts");
+        let root = dir.join(ROOT);
         let temporary = root.join(TEMPORARY);
         match fs::remove_dir_all(&temporary) {
             Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
@@ -94,9 +102,12 @@ impl Blobs {
 
     /// The path of a file, whether or not it exists.
     pub fn path(&self, sha256: &Sha256) -> PathBuf {
-        let name = sha256.to_string();
-        let fan = hex::encode([sha256.0[0]]);
-        self.shared.root.join(fan).join(name)
+        path_below(&self.shared.root, sha256)
+    }
+
+    /// Whether the data directory `dir` has a file. Unlike [`Blobs::open`], this changes nothing there.
+    pub fn exists_in(dir: &Path, sha256: &Sha256) -> bool {
+        path_below(&dir.join(ROOT), sha256).is_file()
     }
 
     /// Opens a file of `size` bytes, and keeps it open until it is removed, set aside or replaced.

@@ -5,14 +5,12 @@
 
 #[macro_use]
 pub mod endpoint;
-pub mod escapes;
 #[macro_use]
 pub mod query;
 #[macro_use]
 pub mod values;
 
 pub mod access;
-pub mod agent;
 pub mod apply;
 pub mod audit;
 pub mod bearer;
@@ -35,7 +33,6 @@ pub mod lifecycle;
 pub mod limits;
 pub mod liveness;
 pub mod machines;
-pub mod mask;
 pub mod nearest;
 pub mod objects;
 mod plan;
@@ -54,4 +51,5 @@ pub mod uploads;
 pub mod writes;
 pub mod zones;
 
+pub use muster_agent_protocol::{escapes, mask, messages as agent};
 pub use problem::{Code, Problem, ProblemReason};

@@ -104,7 +104,7 @@ pub enum NodeCommand {
         /// Confirm that all nodes are stopped, and that none has a later log entry than this one.
         #[arg(long)]
         furthest: bool,
-        /// Go on without the listed writes that the present rules refuse, and the files that this node lacks.
+        /// Go on without what the command lists: refused writes, files that this node lacks, and running installs.
         #[arg(long)]
         force: bool,
     },

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum OsFamily {
-    /// Debian and Ubuntu. Also assumed for nodes up to 0.5.0, which do not report their family.
+    /// Debian and Ubuntu.
     #[default]
     Debian,
     /// RHEL, its rebuilds, and Fedora.

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::fs;
+use std::net::TcpStream;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
@@ -9,7 +10,7 @@ use flate2::read::GzDecoder;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use crate::offered::calls::argument;
+use crate::offered::calls::{argument, exchange};
 use crate::offered::{kept, serve};
 use crate::process::workstation::{Workstation, until};
 use crate::process::{Node, Operator, free_port, muster, said, started};
@@ -47,7 +48,7 @@ fn has_profile(dir: &Path, name: &str) -> bool {
 fn refusal(dir: &Path) -> String {
     let (before, log) = (stores(dir), dir.with_extension("log"));
     fs::write(&log, "").unwrap();
-    assert!(!serve(dir).status().unwrap().success());
+    assert_eq!(serve(dir).status().unwrap().code(), Some(2));
     assert!(stores(dir) == before, "the stores have changed");
     fs::read_to_string(log).unwrap()
 }
@@ -56,8 +57,8 @@ fn damage_rows(dir: &Path) {
     fs::write(dir.join("state/CURRENT"), "MANIFEST-999999\n").unwrap();
 }
 
-/// Lets a new node join the node on `member`, which `command` has started.
-fn join(member: &Path, command: &Command, dir: &Path) -> Node {
+/// Lets a new node of this program join the node on `member`, which `command` has started.
+fn join(mut joiner: Command, member: &Path, command: &Command, dir: &Path) -> Node {
     let token = dir.with_extension("token");
     let made = muster()
         .args(["cluster", "join-token", "--data-dir"])
@@ -65,7 +66,6 @@ fn join(member: &Path, command: &Command, dir: &Path) -> Node {
         .output();
     fs::write(&token, made.unwrap().stdout).unwrap();
     let peer = format!("127.0.0.1:{}", argument(command, "--peer-port"));
-    let mut joiner = muster();
     joiner.args([
         "serve",
         "--node-name",
@@ -295,7 +295,7 @@ fn of_three_members_only_the_furthest_migrates_and_the_others_join_again() {
     assert_ne!(migrated["cluster_id"], old_id);
     let mut command = serve(&n1);
     let first = started(&mut command, &n1);
-    let joined = join(&n1, &command, &new);
+    let joined = join(muster(), &n1, &command, &new);
     assert!(
         ["all", "two", "last"]
             .iter()
@@ -314,18 +314,50 @@ fn of_three_members_only_the_furthest_migrates_and_the_others_join_again() {
     assert_same_state([(first, &n1), (joined, &new)]);
 }
 
+/// Installers that run in the old cluster cannot report to the new one.
+#[test]
+#[ignore = "needs the last release"]
+fn with_the_last_release_a_running_install_needs_force_and_gets_no_further_attempt() {
+    let scratch = tempfile::tempdir().unwrap();
+    crate::offered::stored::unpack("0.7.0", scratch.path());
+    let [dir, other] = ["data", "other"].map(|name| scratch.path().join(name));
+    let mut command = last_release(&dir);
+    let old = started(&mut command, &dir);
+    Operator::of(&dir).apply("{kind: machine, name: busy, macs: ['52:54:00:00:09:01']}");
+    Operator::of(&dir).done(&[
+        "machines",
+        "install",
+        "busy",
+        "--bootenv",
+        "tokens",
+        "--yes",
+    ]);
+    let boot = TcpStream::connect(format!("127.0.0.1:{}", argument(&command, "--boot-port")));
+    exchange(boot.unwrap(), "GET /boot.ipxe?mac=52:54:00:00:09:01 text");
+    drop((join(last_release_program(), &dir, &command, &other), old));
+
+    let refused = said(&Operator::of(&dir).run(&["node", "migrate", "--furthest"]));
+    assert!(refused.contains("running install of `busy`"), "{refused}");
+    json_of(&dir, &["node", "migrate", "--furthest", "--force"]);
+
+    let _node = started(&mut serve(&dir), &dir);
+    let attempts = |name| json_of(&dir, &["machines", "get", name])["install"]["attempts"].clone();
+    assert_eq!([attempts("busy"), attempts("m3")], [0, 3]);
+}
+
 /// A node of the last release on a directory.
-fn start_last_release(dir: &Path) -> Node {
-    let home = Workstation::new();
-    let mut old = home.old_program();
+fn last_release(dir: &Path) -> Command {
+    let mut old = last_release_program();
     old.args(serve(dir).get_args())
         .args(["--dns-port", &free_port()]);
-    started(
-        old.current_dir("/")
-            .stdout(Stdio::null())
-            .stderr(Stdio::null()),
-        dir,
-    )
+    old.stdout(Stdio::null()).stderr(Stdio::null());
+    old
+}
+
+fn last_release_program() -> Command {
+    let mut old = Workstation::new().old_program();
+    old.current_dir("/");
+    old
 }
 
 #[test]
@@ -334,11 +366,11 @@ fn with_the_last_release_a_migrated_node_goes_back_and_a_refused_one_loses_nothi
     let scratch = older();
     let [migrated, refused] = ["behind", "refused"].map(|name| scratch.path().join(name));
     assert_eq!(started(&mut serve(&migrated), &migrated).stop(), 0);
-    let _old = start_last_release(&migrated);
+    let _old = started(&mut last_release(&migrated), &migrated);
     assert!(has_profile(&migrated, "second"));
 
     refusal(&refused);
-    let old = start_last_release(&refused);
+    let old = started(&mut last_release(&refused), &refused);
     Operator::of(&refused).done(&["profiles", "wait", "third", "--for", "exists"]);
     Operator::of(&refused).done(&["cluster", "finalize"]);
     assert_eq!(old.stop(), 0);
@@ -368,7 +400,7 @@ fn a_node_that_joins_or_is_repaired_after_two_upgrades_has_the_state_of_the_othe
 
     let mut command = serve(&old);
     let repaired = started(&mut command, &old);
-    let joined = join(&old, &command, &new);
+    let joined = join(muster(), &old, &command, &new);
 
     assert!(has_profile(&new, "later") && has_profile(&new, "rack"));
     assert!(!old.join("before-migration-9").exists());

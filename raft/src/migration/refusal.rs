@@ -14,7 +14,7 @@ const LAST_WITH_OLD_RULES: &str = "0.8.0";
 const LISTED_MAX: usize = 50;
 
 fn refused(dir: &Path, schema: u16, what_now: &str) -> Error {
-    Error::Refused(format!(
+    Error::NeedsDecision(format!(
         "the data in {} has schema {schema}, and this version runs only schema {OLDEST} and newer. Nothing was changed.\n{what_now}",
         dir.display()
     ))
@@ -43,6 +43,19 @@ pub fn several_members(
         command(dir, "cluster finalize"),
         command(dir, "node check"),
         command(dir, "node migrate --furthest"),
+    );
+    refused(dir, schema, &what_now)
+}
+
+/// The cluster was finalized, but the state of this node is from before that.
+pub fn behind_the_others(dir: &Path, schema: u16) -> Error {
+    let what_now = format!(
+        "Its log shows that the cluster was finalized since, so the other nodes need no migration. Run muster \
+         {LAST_WITH_OLD_RULES} on this node until it is healthy, and then upgrade it again. If the cluster has gone on to a newer \
+         schema, {}\n\
+         Only if no other node has the data any more, run:\n{}",
+        join_anew(dir),
+        command(dir, "node migrate --furthest --force"),
     );
     refused(dir, schema, &what_now)
 }

@@ -72,7 +72,7 @@ pub fn damages(dir: &Path) -> Result<Vec<Damage>, Error> {
     found.extend(problem.map(|problem| {
         let remedy = match purged.is_some_and(|purged| spare >= purged) {
             true => {
-                "start the node: it restores the state from its snapshot and its log".to_owned()
+                "start the node: it restores the state from its snapshot and its log, or names the version that can".to_owned()
             }
             false => format!("this node cannot restore it: {}", join_anew(dir)),
         };

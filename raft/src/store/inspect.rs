@@ -6,7 +6,7 @@ use std::ops::RangeInclusive;
 use std::path::Path;
 use std::sync::Arc;
 
-use muster_storage::engine::{Engine, Log, Rows, load_state};
+use muster_storage::engine::{Engine, Log, RocksLog, RocksRows, Rows, load_state};
 use muster_storage::{Change, Command, Entry, Outcome, Proposal, Revision, State, schema};
 use openraft::EntryPayload;
 use prost::Message;
@@ -36,6 +36,8 @@ pub struct Unapplied {
     pub refused: Vec<String>,
     /// The names of the nodes that they have asked to add.
     pub joined: Vec<String>,
+    /// Whether one of them has raised the schema to one that this version runs.
+    pub is_finalized: bool,
 }
 
 impl Inspection {
@@ -49,12 +51,16 @@ impl Inspection {
         Self::of(engine, Some(copy), &doing)
     }
 
-    /// Opens a copy, with the state that a start would begin with: the snapshot if it is ahead or the rows are damaged,
-    /// and an empty one if neither can be read.
+    /// Reads the state that a start would begin with: the snapshot if it is ahead or the rows are damaged, and an empty one
+    /// if neither can be read. It needs no copy, because it opens the stores only for reading.
     pub(crate) fn open_newest(dir: &Path) -> Result<Self, Error> {
-        let copy = copy_of(dir)?;
         let doing = format!("cannot read {}", dir.display());
-        let engine = OpenStores(Engine::open_existing(copy.path()).map_err(Error::io(&doing))?);
+        let log =
+            RocksLog::open_for_reading(&dir.join("log")).map_err(|it| open::log_error(dir, it))?;
+        let engine = OpenStores(Engine {
+            log: Arc::new(log),
+            rows: Arc::new(RocksRows::open_for_reading(&dir.join("state"))),
+        });
         let rows = &*engine.0.rows;
         let (mut state, mut applied) = load(rows, &doing).unwrap_or_default();
         let snapshot = Snapshot::files_beyond(&dir.join("snapshots"), rows, applied);
@@ -66,7 +72,7 @@ impl Inspection {
             engine,
             state,
             applied,
-            _copy: Some(copy),
+            _copy: None,
         })
     }
 
@@ -154,10 +160,11 @@ impl Inspection {
 
     /// The same, with what a migration or a recovery has to tell.
     pub(crate) fn apply_unapplied(&self) -> Result<Unapplied, Error> {
-        let (mut refused, mut joined) = (Vec::new(), Vec::new());
+        let (mut refused, mut joined, mut is_finalized) = (Vec::new(), Vec::new(), false);
         let state = self.replay_proposals(|_, proposal, outcome, _| {
             match (&proposal.command, &outcome.result) {
                 (Command::AddMember { member, .. }, _) => joined.push(member.name.clone()),
+                (Command::RaiseSchema { to }, _) => is_finalized |= *to >= schema::OLDEST,
                 // A node tells its version and address again when it starts.
                 (Command::UpdateMember(_), _) => {}
                 (_, Err(why)) if self.state.needs_migration() => refused.push(format!(
@@ -172,6 +179,7 @@ impl Inspection {
             state,
             refused,
             joined,
+            is_finalized,
         })
     }
 

@@ -164,7 +164,7 @@ pub struct RocksLog {
 impl RocksLog {
     /// Opens or creates the log in `path`, and checks that no entries are missing.
     pub fn open(path: &Path) -> io::Result<Self> {
-        Self::open_with(path, options())
+        Self::open_with(|options| DB::open(options, path), options())
     }
 
     /// Opens the log in `path`, but never creates one.
@@ -177,14 +177,27 @@ impl RocksLog {
                 format!("{} contains no log", path.display()),
             ));
         }
-        Self::open_with(path, options)
+        Self::open_with(|options| DB::open(options, path), options)
     }
 
-    fn open_with(path: &Path, mut options: Options) -> io::Result<Self> {
+    /// Opens the log in `path`, and changes no file there.
+    pub fn open_for_reading(path: &Path) -> io::Result<Self> {
+        let mut options = options();
+        options.create_if_missing(false);
+        Self::open_with(
+            |options| DB::open_for_read_only(options, path, false),
+            options,
+        )
+    }
+
+    fn open_with(
+        open: impl FnOnce(&Options) -> Result<DB, rocksdb::Error>,
+        mut options: Options,
+    ) -> io::Result<Self> {
         // An incomplete write at the end of the log was never synced, so no client was told that it
         // is done. Any damage before that is an error.
         options.set_wal_recovery_mode(DBRecoveryMode::TolerateCorruptedTailRecords);
-        let db = DB::open(&options, path).map_err(failed)?;
+        let db = open(&options).map_err(failed)?;
         let first = match db.get(note_key(FIRST)).map_err(failed)? {
             Some(value) => value
                 .first_chunk::<8>()
@@ -340,13 +353,20 @@ impl RocksRows {
         Ok(rows)
     }
 
-    /// Opens the rows in `path`, and changes no file there.
-    pub fn open_for_reading(path: &Path) -> io::Result<Self> {
-        let db = DB::open_for_read_only(&Options::default(), path, false).map_err(failed)?;
-        Ok(Self {
+    /// Opens the rows that [`RocksRows::open`] would open, and changes no file. If they cannot be read, all calls return the error.
+    pub fn open_for_reading(path: &Path) -> Self {
+        let rows = Self {
             path: path.to_owned(),
-            db: Closable::new(Ok(db)),
-        })
+            db: Closable::new(Err(closed())),
+        };
+        let replacement = rows.beside(".new");
+        let path = if replacement.exists() {
+            &replacement
+        } else {
+            path
+        };
+        *rows.db.lock() = DB::open_for_read_only(&Options::default(), path, false).map_err(failed);
+        rows
     }
 
     fn open_db(path: &Path) -> io::Result<DB> {
@@ -441,7 +461,9 @@ impl Rows for RocksRows {
     }
 
     fn open_checkpoint(&self, dir: &Path) -> io::Result<Box<dyn Rows>> {
-        Ok(Box::new(Self::open_for_reading(dir)?))
+        let copy = Self::open_for_reading(dir);
+        copy.db.with(|_| Ok(()))?;
+        Ok(Box::new(copy))
     }
 
     fn replace(&self, dir: &Path) -> io::Result<()> {

@@ -18,6 +18,7 @@ use super::table::{Context, Meta, State};
 use crate::command::{Actor, Command, Entry, Outcome, Refounding, Rejection, RequestId};
 use crate::event::{Action, Change, Subject};
 use crate::journal::{Act, Origin};
+use crate::records::InstallPhase;
 use crate::schema::{self, Corrupt};
 use crate::{NodeId, Revision, Timestamp};
 
@@ -82,8 +83,8 @@ impl State {
     /// Makes a migrated state that of a new cluster with one member, which the others join again. They have stopped at other
     /// revisions, so their own migrations would give other rows.
     ///
-    /// This is no log entry, and no restore: nothing has happened since these rows were written. So tokens stay valid, and
-    /// pending work goes on.
+    /// This is no log entry, and no restore: nothing has happened since these rows were written. So API tokens stay valid,
+    /// and the cluster is not paused.
     pub fn refound_migrated(
         &mut self,
         revision: Revision,
@@ -104,7 +105,11 @@ impl State {
         };
         self.undo.clear();
         self.changes.clear();
-        self.disband(context, identity)?;
+        self.disband(context, identity.clone())?;
+        // Nobody was expelled, so the next CA of a rotation is as safe as it was.
+        self.put(RowKey::Cluster, Some(Row::Cluster(identity)));
+        // The tokens of machines end with the old cluster. An installer that cannot report must not be started again.
+        self.suspend_installs(|install| install.phase == InstallPhase::Open);
         let id = self.enter_member(context, &refounding.member);
         let act = Act {
             detail: format!(

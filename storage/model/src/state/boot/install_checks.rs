@@ -88,7 +88,7 @@ impl State {
         })
     }
 
-    /// The packs of 0.6.0 would install as if the machine had no layout.
+    /// A pack that does not declare the layout would install as if the machine had none. Only schema 9 asks this.
     fn unread_layout<'a>(
         &self,
         bootenv: &Bootenv,
@@ -101,7 +101,7 @@ impl State {
         layout.ok()?.map(|_| too_old_for(INSTALL_STORAGE))
     }
 
-    /// The packs of 0.7.0 would install a machine that asks for its passphrase.
+    /// A pack that does not declare this param would install a machine that asks for its passphrase. Only schema 9 asks this.
     fn unread_unlock<'a>(
         &self,
         bootenv: &Bootenv,

@@ -79,7 +79,7 @@ impl State {
             self.put(token, None);
         }
         let id = self.enter_member(context, &refounding.member);
-        self.suspend_installs();
+        self.suspend_installs(crate::Install::is_active);
         self.forget_unconfirmed_nodes();
         self.pause(context);
         Ok(Effect::Member(id))

@@ -50,9 +50,12 @@ pub enum PendingAction {
 }
 
 impl State {
-    /// Takes their attempts from the installs of a restored cluster. An installer that is running can still finish.
-    pub(in crate::state) fn suspend_installs(&mut self) {
-        let active = self.installs.values().filter(|install| install.is_active());
+    /// Takes their attempts from these installs of a refounded cluster, because nobody knows whether they have finished.
+    pub(in crate::state) fn suspend_installs(&mut self, is_in_doubt: fn(&Install) -> bool) {
+        let active = self
+            .installs
+            .values()
+            .filter(|install| is_in_doubt(install));
         for install in Vec::from_iter(active.map(|install| Install::clone(install))) {
             self.put_install(Install {
                 attempts: 0,
